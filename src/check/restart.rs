@@ -15,8 +15,11 @@ use galera_rca_host::collect::{CollectObserver, CollectOptions, Extent, FollowUp
 use galera_rca_host::host::{LocalHost, installed_server_series};
 use galera_rca_host::probe::client::ClientOptions;
 use galera_rca_host::probe::local_node::host_name;
+use galera_rca_host::probe::peer_ids::read_peer_ids;
+use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_model::event_log::DIAGNOSIS_LIMITS;
 use galera_rca_node::layout::NODE_DIR_SUFFIX;
+use galera_rca_readiness::NodeConfig;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::ScannedInputs;
 use galera_rca_text::node_id::NodeId;
@@ -109,7 +112,9 @@ impl Gate<'_> {
             }
 
             let remaining = deadline.saturating_duration_since(Instant::now());
-            let Some(first) = objections.first().filter(|_| !remaining.is_zero()) else {
+            // A server that has been restarted never gets its former UUID back.
+            let can_change = objections != [Doubt::NoSurvivingMember.into()];
+            let Some(first) = objections.first().filter(|_| can_change && !remaining.is_zero()) else {
                 return Ok((node, objections));
             };
             let reason = first.describe(&node);
@@ -135,7 +140,18 @@ impl Gate<'_> {
 
         let name = files.configurations.first().and_then(|own| own.node.clone()).unwrap_or_else(host_name);
         let node = NodeId::new(&name);
-        Ok((node.clone(), self.judge(&scanned, &node)))
+        let mut objections = self.judge(&scanned, &node);
+
+        if objections == [Doubt::NoSurvivingMember.into()]
+            && let Some(own) = scanned.node_files.configurations.first()
+        {
+            let config =
+                NodeConfig { host: own.host.clone(), ..NodeConfig::new(None, own.configuration.clone(), None) };
+            let fact = LiveFact::PeerIds(read_peer_ids(&config));
+            scanned.node_files.observations.push(LiveObservation { node: name, fact, citation: None });
+            objections = self.judge(&scanned, &node);
+        }
+        Ok((node, objections))
     }
 
     fn scan(&self, inputs: InputArgs) -> Result<ScannedInputs> {

@@ -59,3 +59,4 @@ mod unanswered_links;
 mod unexplained;
 pub mod unusual;
 pub mod versions;
+mod view_sequence;

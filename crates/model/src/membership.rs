@@ -17,6 +17,7 @@ use crate::log::Log;
 use crate::platform::detect_platform;
 use crate::retain::compaction::{Omissions, StepNumber};
 use crate::unanswered_links::UnansweredLinks;
+use crate::view_sequence::ViewSequence;
 
 /// Number of the latest members whose departure is kept, however old it is.
 const MAX_REMEMBERED_MEMBERS: usize = 64;
@@ -116,6 +117,7 @@ pub struct Membership {
     /// The peers to which the link has failed and not recovered, with how they would depart.
     failing_links: Vec<Departure>,
     pub(crate) unanswered_links: UnansweredLinks,
+    pub(crate) view_sequence: ViewSequence,
     /// How the link to a missing peer has failed. The node logs that one is missing before it names the peer.
     unnamed_failure: Option<DepartureKind>,
     /// The running server still asks for relaying, even if it has installed views since it began to.
@@ -134,6 +136,7 @@ impl Membership {
     /// Updates the records from an event of `process`.
     pub(crate) fn observe(&mut self, event: &Event, position: LinePosition, process: &ServerProcess, step: StepNumber) {
         self.unanswered_links.observe(event, position);
+        self.view_sequence.observe(event, position.time, process.number);
         self.observe_reconnection(event, position);
 
         let change = match event {

@@ -236,6 +236,7 @@ impl FixOutline {
             remedies.extend(safe.next());
         }
 
+        let is_only_search = remedies.iter().all(|remedy| remedy.kind == RemedyKind::Investigate);
         let as_steps = |remedy| Steps::new(state).remedy(remedy, RunbookStage::Fix, Action::Fix);
         let mut steps = Vec::from_iter(remedies.into_iter().flat_map(as_steps));
         if steps.is_empty() {
@@ -246,7 +247,11 @@ impl FixOutline {
         steps.splice(..0, request_for_cause(state, fault));
         end_at_collection(&mut steps);
         number_steps(&mut steps, 0);
-        Some(Self::new(outline(&steps, Form::of(&steps)), None))
+        let mut items = outline(&steps, Form::of(&steps));
+        if is_only_search {
+            items.iter_mut().for_each(|item| item.changes.clear());
+        }
+        Some(Self::new(items, None))
     }
 }
 
@@ -439,7 +444,7 @@ impl Operation<'_> {
         for step in &self.steps {
             let Some(question) = &step.question else { continue };
             questions.extend(step.nodes.iter().map(|node| (node.clone(), question.clone())));
-            if matches!(question, Question::IsNoOtherPrimary { .. }) {
+            if question.is_about_all_nodes() {
                 questions.push((NodeId::default(), question.clone()));
             }
         }

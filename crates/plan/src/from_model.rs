@@ -546,7 +546,9 @@ impl NodeReader<'_> {
     /// Records what the evidence proves about the data of a node. Its condition must have been read.
     fn read_proof(&self, node: &mut Node, history: &NodeHistory<'_>) {
         node.has_own_history = self.model.has_own_history(history);
-        let is_seen_as_member = node.condition.is_member() && node.host.is_some();
+        node.has_unreplicated_rows = history.has_unreplicated_rows();
+        node.evidence_end = self.model.end_of_own_evidence(history);
+        let is_seen_as_member = node.condition.is_member() && node.host.is_some() && !node.has_unreplicated_rows;
         node.is_data_proven = is_seen_as_member || self.model.is_data_proven(history);
 
         let position = self.data_history(history).and_then(|data| data.node(history.name)?.position.as_ref());
@@ -647,6 +649,8 @@ impl NodeReader<'_> {
     /// of its own evidence must have been read.
     fn read_condition(&self, node: &mut Node, history: &NodeHistory<'_>, present: PresentState) {
         node.condition = node.condition_in(present);
+        let outage = history.open_outage().map_or(&[][..], |outage| history.intervals_of(outage));
+        node.has_lost_quorum = outage.iter().any(|interval| interval.state == OperationalState::NonPrimary);
         let is_unproven = matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
 
         // Nothing is known about a host that does not answer, unless a peer would have noticed its loss.

@@ -32,8 +32,16 @@ impl Guard {
             Question::IsNonPrimary { seqno: Some(_) } => (exact()?, "non-Primary, and {seqnos}".to_owned()),
             Question::IsStopped if shell.is_host() => (exact()?, "inactive or failed".to_owned()),
             Question::IsStopped => (exact()?, "a stopped server".to_owned()),
-            Question::HasNotRunAlone => (search_state_file(shell, "bootstrap")?, "safe_to_bootstrap: 0".to_owned()),
-            Question::HasState(_) | Question::JoinsByIst | Question::HasPosition => return None,
+            Question::HasNotRunAlone | Question::IsOnlyChosenMarked => {
+                (search_state_file(shell, "bootstrap")?, "safe_to_bootstrap: 0".to_owned())
+            }
+            Question::HasState(_)
+            | Question::JoinsByIst
+            | Question::HasPosition
+            | Question::CanServersReconnect
+            | Question::HasNoOtherNode { .. } => {
+                return None;
+            }
             Question::IsNotAheadOf(limit) => {
                 (recovery()?, format!("{}… and at most {{seqnos}}", abbreviate_uuid(&limit.uuid)))
             }

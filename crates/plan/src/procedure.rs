@@ -189,7 +189,7 @@ fn carry_out(task: DataTask, template: &RunbookStep, steps: Steps<'_>, node: &No
 /// Makes the first command of `step` refuse unless the other nodes refuse connections.
 fn with_stopped_peers(mut step: RunbookStep, steps: Steps<'_>) -> RunbookStep {
     if let Some(bootstrap) = step.run.first_mut() {
-        let mut lines = require_closed_ports(&steps.cluster_shell(), None);
+        let mut lines = require_closed_ports(&steps.cluster_shell(), None, None);
         lines.push(Line::Run(Command::complete(bootstrap.as_str())));
         *bootstrap = Command::script(&lines).to_string();
     }

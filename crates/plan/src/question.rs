@@ -5,6 +5,7 @@ use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::CommandValues;
 use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::shell_word;
 
 use crate::command::Command;
@@ -37,6 +38,15 @@ pub enum Question {
     IsNoOtherPrimary {
         named: Vec<NodeId>,
     },
+    /// The running servers of all nodes can reconnect without a conflict. Most nodes are in the only primary component,
+    /// or else all running servers are: Primary together, non-Primary at one seqno, or still starting.
+    CanServersReconnect,
+    /// `wsrep_cluster_address` has no data node besides the `named` ones.
+    HasNoOtherNode {
+        named: Vec<NodeId>,
+    },
+    /// No node but the one that a person has chosen for a bootstrap has `safe_to_bootstrap: 1`.
+    IsOnlyChosenMarked,
     /// The server runs without quorum.
     IsNonPrimary {
         /// The value that `wsrep_last_committed` must have, if it is known.
@@ -65,6 +75,17 @@ pub enum Question {
 }
 
 impl Question {
+    /// Returns whether the question is put to every host of the cluster, whether or not the evidence names it.
+    pub fn is_about_all_nodes(&self) -> bool {
+        matches!(
+            self,
+            Self::IsNoOtherPrimary { .. }
+                | Self::CanServersReconnect
+                | Self::HasNoOtherNode { .. }
+                | Self::IsOnlyChosenMarked
+        )
+    }
+
     /// Returns the operation that reads the files of the node, if the answer is in them.
     fn operation(&self) -> Option<Operation> {
         match self {
@@ -72,9 +93,11 @@ impl Question {
             | Self::IsPrimary
             | Self::IsNotPrimary
             | Self::IsNoOtherPrimary { .. }
+            | Self::CanServersReconnect
+            | Self::HasNoOtherNode { .. }
             | Self::IsNonPrimary { .. }
             | Self::IsStopped => None,
-            Self::HasNotRunAlone => Some(Operation::RequireNotAlone),
+            Self::HasNotRunAlone | Self::IsOnlyChosenMarked => Some(Operation::RequireNotAlone),
             Self::HasState(_) | Self::JoinsByIst => Some(Operation::SearchStateFile),
             Self::IsAtSavedSeqno { .. } => Some(Operation::PrintSavedSeqno),
             Self::HasPosition | Self::IsNotAheadOf(_) | Self::IsAtRecoveredPosition(_) => {
@@ -89,8 +112,10 @@ impl Question {
             Self::IsSynced | Self::IsPrimary => "{nodes} {is} Primary",
             Self::IsNotPrimary | Self::IsNoOtherPrimary { .. } => "{nodes} {is} not Primary",
             Self::IsNonPrimary { .. } => "the status is still non-Primary on {nodes}",
+            Self::CanServersReconnect => "the running servers can reconnect without a conflict",
+            Self::HasNoOtherNode { .. } => "wsrep_cluster_address lists no further data node",
             Self::IsStopped => "{nodes} {is} stopped",
-            Self::HasNotRunAlone => "{nodes} {has} not run alone (safe_to_bootstrap: 0)",
+            Self::HasNotRunAlone | Self::IsOnlyChosenMarked => "{nodes} {has} not run alone (safe_to_bootstrap: 0)",
             Self::HasState(_) => "grastate.dat is as expected on {nodes}",
             Self::JoinsByIst => "{nodes} will join by IST",
             Self::HasPosition => "a recovery prints the position of {nodes}",
@@ -122,7 +147,13 @@ impl Question {
                 format!("the status is non-Primary, and wsrep_last_committed is {seqno}")
             }
             Self::IsStopped => "the server is not running".to_owned(),
-            Self::HasNotRunAlone => "this prints 'unmarked'".to_owned(),
+            Self::CanServersReconnect => {
+                "most nodes are in the only primary component, or all running servers are alike: Primary together, \
+                 non-Primary at one seqno, or still starting"
+                    .to_owned()
+            }
+            Self::HasNoOtherNode { named } => format!("it lists no data node other than {}", format_name_list(named)),
+            Self::HasNotRunAlone | Self::IsOnlyChosenMarked => "this prints 'unmarked'".to_owned(),
             Self::HasState(_) => "this prints 'unchanged'".to_owned(),
             Self::JoinsByIst => "this prints 'IST'".to_owned(),
             Self::HasPosition => String::new(),
@@ -149,12 +180,16 @@ impl Question {
                 (shell.sql(POSITION_QUERY), expected, Vec::new())
             }
             Self::IsStopped => (shell.commands(Operation::IsActive).pop()?, Vec::new(), running_states(shell)),
-            Self::HasNotRunAlone => (read("")?.between("", " && echo unmarked"), words(&["unmarked"]), Vec::new()),
-            Self::HasState(expected) => {
-                (expected.test(shell)?.between("", " && echo unchanged"), words(&["unchanged"]), Vec::new())
+            Self::HasNotRunAlone | Self::IsOnlyChosenMarked => {
+                (read("")?.between("", " && echo unmarked"), words(&["unmarked"]), Vec::new())
             }
+            Self::HasState(expected) => (
+                Command::chain(&expected.tests(shell)?).between("", " && echo unchanged"),
+                words(&["unchanged"]),
+                Vec::new(),
+            ),
             Self::JoinsByIst => (ist_test(shell)?, words(&["IST"]), Vec::new()),
-            Self::HasPosition => return None,
+            Self::HasPosition | Self::CanServersReconnect | Self::HasNoOtherNode { .. } => return None,
             Self::IsNotAheadOf(limit) => (compare_with_limit(&read("")?, limit), words(&["included"]), Vec::new()),
             Self::IsAtRecoveredPosition(position) => (read("")?, vec![position.to_string()], Vec::new()),
             Self::IsAtSavedSeqno { seqno, may_be_reset } => {

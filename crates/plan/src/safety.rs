@@ -207,6 +207,10 @@ struct Simulation<'a> {
     has_repaired_links: bool,
     /// Whether a node that the evidence does not name may be in a primary component.
     may_have_unnamed_primary: bool,
+    /// Whether the cluster may have a data node that the evidence does not name.
+    may_have_unnamed_node: bool,
+    /// Whether running servers may have histories that differ, because the evidence is the log of one node.
+    may_have_unseen_component: bool,
     /// Whether it is settled which data is kept. A recommendation does that only after the step in which a person decides.
     is_decided: bool,
     /// The node that is proven to have all data of the cluster.
@@ -238,6 +242,8 @@ impl<'a> Simulation<'a> {
             has_bootstrapped: false,
             has_repaired_links: false,
             may_have_unnamed_primary: state.may_have_unnamed_peers,
+            may_have_unnamed_node: state.may_have_unnamed_peers,
+            may_have_unseen_component: state.only_log.is_some(),
             most_advanced: state.bootstrap.as_ref(),
             optional_steps: 0,
         }

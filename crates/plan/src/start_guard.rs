@@ -1,6 +1,7 @@
 //! What keeps the start of a joiner from erasing data. Every start can end in an SST, so each has one of these guards.
 //! A bootstrap has one too, because a server that waits for it would join without any command.
 
+use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_text::node_id::NodeId;
 
 /// The test on which a start depends. It reads the node when the command is run.
@@ -34,6 +35,8 @@ pub enum ExpectedState {
         may_be_marked_safe: bool,
         /// Whether the evidence explains a missing file or the zero UUID, which is also the mark of a lost vote.
         may_lack_state: bool,
+        /// The time after which no start may have succeeded. The file does not show a run without Galera.
+        unused_since: Option<Timestamp>,
     },
 }
 
@@ -48,7 +51,7 @@ pub enum StoppedPeers {
 impl ExpectedState {
     /// Returns the state of a node that has been among other members, in a cluster whose UUID is unknown.
     pub(crate) fn of_any_member() -> Self {
-        Self::Member { uuid: None, may_be_marked_safe: false, may_lack_state: false }
+        Self::Member { uuid: None, may_be_marked_safe: false, may_lack_state: false, unused_since: None }
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Gtid;
+use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_model::cluster::data_history::{Reason, SideId};
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::live::UnitState;
@@ -131,13 +132,17 @@ pub struct Node {
     pub has_fewer_own_writes: bool,
     /// Whether it may have applied a write-set on which the winners of a vote failed.
     pub has_outvoted_write: bool,
-    /// Whether the evidence proves that a running primary component has all of its data.
+    /// Whether a running primary component has all of the data that the evidence shows the node to have.
     pub is_data_in_cluster: bool,
     /// Whether its own log reaches back to its last membership, and lacks no line since.
     pub has_own_history: bool,
     /// Whether it may start with no more than a test of its `grastate.dat`: it is a member, has no database of a user, or
     /// both its own history and that of the cluster show that it has nothing more.
     pub is_data_proven: bool,
+    /// Whether `collect` has found rows in a table whose writes Galera does not replicate.
+    pub has_unreplicated_rows: bool,
+    /// The time on its own clock at which its evidence ends, if it is out of service.
+    pub evidence_end: Option<Timestamp>,
     /// The state UUID of its data, unless that is unknown or all zeros.
     pub state_uuid: Option<String>,
     /// The host at which its peers reach it. It is untrusted.
@@ -184,6 +189,8 @@ pub struct Node {
     /// Its relation to the last primary view. While a node is serving, it has its default value unless only the old
     /// lines of its peers show the state of this one.
     pub last_view: LastView,
+    /// Whether it has been without quorum since it was last in service.
+    pub has_lost_quorum: bool,
     /// Whether its log ends in service, but lacks the loss of a member that has died.
     pub has_missed_death: bool,
     /// Whether it stays in service, and its quorum may depend on peers that keep crashing.
@@ -637,7 +644,7 @@ impl Node {
 
     /// Returns whether its data is known to be part of the cluster's, so that it need not be saved.
     pub(crate) fn is_expendable(&self) -> bool {
-        self.unique.is_none() && self.is_data_in_cluster
+        self.unique.is_none() && self.is_data_in_cluster && self.is_data_proven
     }
 
     /// Returns whether its file system is smaller than the data that it must receive.

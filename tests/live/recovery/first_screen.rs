@@ -150,6 +150,21 @@ fn guards_of_fix_refuse_after_a_change() {
     operator.expect_own_refusal(&fix, Action::Start);
     operator.run("force_bootstrap db1; rejoin_as_second db2; need_sst db3; rejoin db3");
 
+    // Somebody runs the stopped node without Galera, which its state file does not show.
+    let fix = operator.fix_for(FAILED_START, JOURNALS);
+    operator.run("stop db3; configure db3 wsrep_on=OFF; on db3 'systemctl start mariadb'; stop db3; configure db3");
+    operator.expect_own_refusal(&fix, Action::Start);
+    operator.run("need_sst db3; rejoin db3");
+
+    // A peer waits in its start, behind a firewall that refuses in its place.
+    let fix = operator.fix_for(FULL_OUTAGE, ARCHIVE);
+    operator.run(
+        "firewall db2 'tcp dport 4567 reject with tcp reset'; on db2 'systemctl start --no-block mariadb'
+        retry 60 on db2 'ss -ltn | grep -q :4567'",
+    );
+    operator.expect_own_refusal(&fix, Action::Bootstrap);
+    operator.run("kill_server db2; open_firewall db2; on db1 galera_new_cluster; rejoin_as_second db2; rejoin db3");
+
     // Somebody else restores the cluster, and it later stops with newer data on another node.
     for evidence in [JOURNALS, ARCHIVE] {
         let fix = operator.fix_for(FULL_OUTAGE, evidence);

@@ -55,6 +55,13 @@ const STATES_WITH_OWN_ROWS: &[(&str, &str, Join)] = &[
     ("ahead-of-a-bootstrap", "bootstrap_stale_node db3 db2; pass_seqno", Join::ByIst),
     ("ahead-of-a-bootstrap-beyond", "bootstrap_stale_node db3 db2; overrun_gcache", Join::Refused),
     ("last-member-ahead-of-a-bootstrap", "bootstrap_stale_node db2 db3; overrun_gcache", Join::Refused),
+    (
+        "ist-onto-a-fork-beyond",
+        "bootstrap_stale_node db3 db2; pass_seqno; rejoin db3; stop db3; overrun_gcache",
+        Join::Refused,
+    ),
+    ("myisam-beyond", "write_unreplicated_rows; stop db3; overrun_gcache", Join::Refused),
+    ("peers-reinstalled", "reinstall_peers", Join::Refused),
 ];
 
 const STATES_WITHOUT_OWN_ROWS: &[(&str, &str, &[&str])] = &[

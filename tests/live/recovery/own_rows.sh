@@ -74,6 +74,23 @@ bootstrap_stale_node() {
     start_until_synced db2
 }
 
+write_unreplicated_rows() {
+    sql db3 'SET wsrep_on = OFF; ALTER TABLE shop.orders ENGINE = MyISAM'
+    sql db3 "$own_rows"
+}
+
+# Leaves db3 with the last copy of the data, although it has left a complete cluster.
+reinstall_peers() {
+    local host
+    sql db3 "$own_rows"
+    for host in db3 db2 db1; do stop $host; done
+    find $lab/db[12]/data/ -mindepth 1 -delete
+    : >$lab/acknowledged
+    on db1 'mariadb-install-db --user=mysql --skip-test-db >/dev/null'
+    start_first_node
+    start_until_synced db2
+}
+
 misspell_option() { stop db3; configure db3 'wsrep_nod_name = db3'; try_start db3; stop db3; }
 
 # Fails unless the running server of db3, its data directory or a save has all own rows.

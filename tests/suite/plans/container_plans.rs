@@ -345,7 +345,14 @@ fn plan_for_damaged_container(supervisor: Supervisor, datadir: &str) -> Vec<Step
         let platform =
             Platform { supervisor, target: Some(name.to_owned()), has_own_volume: true, ..Platform::default() };
         let host = Some(Host { platform, layout: layout.clone(), ..Host::default() });
-        Node { id: NodeId::new(name), condition, host, is_data_in_cluster: true, ..Node::default() }
+        Node {
+            id: NodeId::new(name),
+            condition,
+            host,
+            is_data_in_cluster: true,
+            is_data_proven: true,
+            ..Node::default()
+        }
     };
 
     let mut damaged = node("db-1", Condition::Down);

@@ -58,6 +58,7 @@ impl Trial<'_> {
     fn run_on(mut operator: Operator, history: &History, evidence: Evidence) -> (Outcome, SimulatedCluster) {
         let mut trial = Trial { history, evidence, has_probes: false, outcome: Outcome::default() };
         let mut choices = OperatorChoices::default();
+        operator.do_links_return_unasked = !matches!(evidence, Evidence::End { .. });
         for _ in 0..MAX_PLANS {
             let before = operator.clone();
             let document = trial.analyze(&operator.cluster, &choices);
@@ -505,9 +506,9 @@ fn long_running_plans_for_longer_histories_do_no_harm() {
 }
 
 #[test]
-#[ignore = "takes minutes, and fails for the seeds that docs/accuracy.md counts"]
+#[ignore = "takes a minute, and runs nightly"]
 fn long_running_plans_from_ends_of_longer_histories_do_no_harm() {
-    run_and_list_misses(seeded_ends(selected_seeds()));
+    run_without_harm(seeded_ends(selected_seeds()));
 }
 
 /// Returns the nightly seeds, or those that the environment selects.

@@ -5,10 +5,11 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::{fs, io};
 
 use assert_cmd::Command;
+use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_plan::host::Host;
 use galera_rca_plan::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
-use galera_rca_plan::{Action, ClusterState, Repairs, Step, plan};
+use galera_rca_plan::{Action, ClusterState, Question, Repairs, Step, plan};
 use galera_rca_text::node_id::NodeId;
 
 use crate::support::analysis::document_in;
@@ -85,6 +86,7 @@ impl FakeHost {
             ("sudo", r#"case $1 in */mariadbd) exec cat recovery.txt ;; *) exec "$@" ;; esac"#),
             ("systemctl", r#"if [ "$1" = is-active ]; then echo inactive; else echo STARTED; fi"#),
             ("galera_new_cluster", "echo STARTED"),
+            ("journalctl", r#"echo "$@" >journalctl.arguments; cat journal.txt"#),
         ];
         for (name, script) in programs {
             sandbox.write(&format!("bin/{name}"), format!("#!/bin/sh\n{script}\n"));
@@ -170,6 +172,36 @@ fn short_command_accepts_only_the_state_that_the_evidence_explains() {
 }
 
 #[test]
+fn short_command_refuses_after_a_start_that_the_evidence_does_not_show() {
+    let time = "2027-01-05T22:03:11".parse().expect("a time");
+    for (offset, since) in [(None, "2027-01-05 22:03:11"), (Some(3600), "2027-01-05 21:03:11 UTC")] {
+        let host = FakeHost::new();
+        let evidence_end = Some(Timestamp { time, offset });
+        let start = host.start_of(Node { is_data_proven: true, evidence_end, ..host.node("db2", Condition::Down) });
+        host.write_state(UUID, 7, 0);
+
+        let starts_after = |line: &str| {
+            host.0.write("journal.txt", format!("Jan 05 22:10:00 db2 systemd[1]: {line} mariadb.service\n"));
+            host.prints(&start.run.concat(), "STARTED")
+        };
+        assert_eq!(["Starting", "Failed to start", "Started"].map(starts_after), [true, true, false]);
+        let arguments = fs::read_to_string(host.0.path("journalctl.arguments")).expect("a file");
+        assert_eq!(arguments.trim_end(), format!("-u mariadb -S {since}"));
+    }
+}
+
+#[test]
+fn unreplicated_rows_allow_only_a_start_by_ist() {
+    let host = FakeHost::new();
+    let joiner = Node { has_own_history: true, has_unreplicated_rows: true, ..host.node("db2", Condition::Down) };
+    let steps = host.steps(joiner);
+
+    let test = steps.iter().find(|step| step.question == Some(Question::JoinsByIst)).expect("the test for an IST");
+    let mut after_failure = test.branches.iter().filter(|branch| branch.on_failure).flat_map(|branch| &branch.steps);
+    assert!(after_failure.any(|step| step.action == Action::MoveDataAside));
+}
+
+#[test]
 fn test_for_an_ist_needs_a_margin_in_the_gcache() {
     let host = FakeHost::new();
     let start = host.start_of(host.node("db2", Condition::Down));
@@ -211,7 +243,9 @@ fn bootstrap_refuses_while_a_peer_listens() -> io::Result<()> {
     let (host, listener) = (FakeHost::new(), TcpListener::bind("127.0.0.1:0")?);
     let (address, group_port) = (Some("127.0.0.1".to_owned()), Some(listener.local_addr()?.port()));
     let stopped = |name| Node { is_observed: true, ..host.node(name, Condition::Down) };
-    let nodes = vec![stopped("db1"), Node { address, group_port, ..stopped("db2") }];
+    let own_port = TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
+    let nodes =
+        vec![Node { group_port: Some(own_port), ..stopped("db1") }, Node { address, group_port, ..stopped("db2") }];
     let state = ClusterState { nodes, bootstrap: Some(NodeId::new("db1")), ..ClusterState::default() };
 
     let steps = plan(&state, &Repairs::none(&state)).expect("a plan").steps;

@@ -36,6 +36,13 @@ pub(crate) fn passes_check_with(
         session.node_files.observations.push(observation);
     }
 
+    if cluster.state(node) == ServerState::Down {
+        let running = (0..cluster.servers.len()).filter(|peer| cluster.state(*peer) != ServerState::Down);
+        let fact = LiveFact::PeerIds(running.map(|peer| cluster.uuid(peer)).collect());
+        let node = SimulatedCluster::name(node);
+        session.node_files.observations.push(LiveObservation { node, fact, citation: None });
+    }
+
     let mut inputs = session.finish();
     inputs.options.without = without.to_vec();
     let objections = inputs.judge_restart(&scanner().table, inputs.host_env(), &SimulatedCluster::id(node));
@@ -51,7 +58,7 @@ pub(crate) fn probe(cluster: &SimulatedCluster, node: usize) -> Option<LiveObser
             state_uuid: Some(CLUSTER_UUID.to_owned()),
             is_inconsistent: false,
             is_desync_on: Some(false),
-            member_id: None,
+            member_id: Some(cluster.uuid(node)),
             cluster_size: None,
             member_addresses: Vec::new(),
             view_count: None,

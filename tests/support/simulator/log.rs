@@ -31,7 +31,7 @@ impl SimulatedCluster {
         self.now.format("%Y-%m-%d %k:%M:%S").to_string()
     }
 
-    fn uuid(&self, index: usize) -> String {
+    pub(super) fn uuid(&self, index: usize) -> String {
         let server = self.member(index);
         format!("{0:08x}-e7de-11f1-{1:04x}-{0:012x}", server.identity, 0x8000 + server.start_count)
     }
@@ -122,7 +122,7 @@ impl SimulatedCluster {
 
     pub(super) fn log_primary_view(
         &mut self,
-        component: usize,
+        (component, number): (usize, u64),
         lost: &[usize],
         joiners: &[usize],
         rejected: &[usize],
@@ -132,8 +132,7 @@ impl SimulatedCluster {
         self.log_stable_peers(&members);
         self.log_note_on_members(component, &self.gcomm_view("PRIM", component, &members, lost));
         let (count, seqno, forced) = (members.len(), data.len(), if is_forced { "yes" } else { "no" });
-        let row = |(row, &member): (usize, &usize)| format!("\t{row}: {}, {}\n", self.uuid(member), Self::name(member));
-        let (rows, frame) = (String::from_iter(members.iter().enumerate().map(row)), "=".repeat(48));
+        self.views.insert(number, members.iter().map(|&member| (self.uuid(member), Self::name(member))).collect());
         for (position, &index) in members.iter().enumerate() {
             let line =
                 format!("New COMPONENT: primary = yes, bootstrap = {forced}, my_idx = {position}, memb_num = {count}");
@@ -148,13 +147,24 @@ impl SimulatedCluster {
                 count - joiners.len()
             );
             self.log_note(index, &quorum);
-            let server_view = format!(
-                "WSREP: {frame}\nView:\n  id: {CLUSTER_UUID}:{}\n  status: primary\n  protocol_version: 4\n  capabilities: \
-                 MULTI-MASTER\n  final: no\n  own_index: {position}\n  members({count}):\n{rows}{frame}=",
-                seqno + 1
-            );
-            self.log_note(index, &server_view);
+            if !joiners.contains(&index) {
+                self.log_applied_view(index, seqno + 1, number);
+            }
         }
+    }
+
+    /// Logs that the server has applied the view with this number. A joiner does so for each view in its IST.
+    fn log_applied_view(&mut self, index: usize, seqno: usize, number: u64) {
+        let (members, frame) = (&self.views[&number], "=".repeat(48));
+        let position = members.iter().position(|(uuid, _)| *uuid == self.uuid(index)).map_or(-1, |own| own as i64);
+        let rows = members.iter().enumerate().map(|(row, (uuid, name))| format!("\t{row}: {uuid}, {name}\n"));
+        let view = format!(
+            "WSREP: {frame}\nView:\n  id: {CLUSTER_UUID}:{seqno}\n  status: primary\n  protocol_version: 4\n  capabilities: \
+             MULTI-MASTER\n  final: no\n  own_index: {position}\n  members({}):\n{}{frame}=",
+            members.len(),
+            String::from_iter(rows)
+        );
+        self.log_note(index, &view);
     }
 
     pub(super) fn log_non_primary_view(&mut self, component: usize, lost: &[usize]) {
@@ -228,9 +238,15 @@ impl SimulatedCluster {
              {time} 0 [Note] WSREP: Member 1.0 ({name}) requested state transfer from '*any*'. Selected 0.0 ({donor_name})(SYNCED) as donor.\n\
              {time} 0 [Note] WSREP: Shifting PRIMARY -> JOINER (TO: {seqno})\n\
              WSREP_SST: [INFO] rsync {kind} completed on joiner ({script_time})\n\
-             {time} 3 [Note] WSREP: SST received: {CLUSTER_UUID}:{received}\n\
-             {time} 0 [Note] WSREP: Shifting JOINER -> JOINED (TO: {seqno})\n"
+             {time} 3 [Note] WSREP: SST received: {CLUSTER_UUID}:{received}\n"
         );
+        // After an SST, the server applies only the view in which it has joined.
+        for (position, event) in self.servers[donor].data.clone().iter().enumerate().skip(received.min(seqno - 1)) {
+            if !event.is_write {
+                self.log_applied_view(index, position + 1, event.id);
+            }
+        }
+        self.log_note(index, &format!("WSREP: Shifting JOINER -> JOINED (TO: {seqno})"));
         let component = self.servers[donor].component.expect("a running donor");
         self.log_note_on_members(component, &format!("WSREP: Member 0.0 ({donor_name}) synced with group."));
     }

@@ -177,6 +177,8 @@ pub(crate) struct SimulatedCluster {
     pub servers: Vec<SimulatedServer>,
     arbitrator: Option<SimulatedServer>,
     components: Vec<SimulatedComponent>,
+    /// The UUID and the name of each member of each primary view, by its number.
+    views: BTreeMap<u64, Vec<(String, String)>>,
     now: NaiveDateTime,
     /// Counter that makes event ids and member UUIDs unique.
     last_id: u64,
@@ -218,6 +220,7 @@ impl SimulatedCluster {
             servers: (0..size).map(|index| SimulatedServer::new(data.clone(), index == 0)).collect(),
             arbitrator: None,
             components: Vec::new(),
+            views: BTreeMap::new(),
             now: NaiveDateTime::default() + TimeDelta::days(20_000),
             last_id: 1_000,
             are_hosts_up: false,
@@ -627,7 +630,7 @@ impl SimulatedCluster {
         // A view is named after the member with the lowest UUID, so the two sides of a partition have different names.
         let names = self.components[component].members.iter().map(|&member| self.short_uuid(member));
         self.components[component].name = names.min().unwrap_or_default();
-        self.log_primary_view(component, lost, joiners, rejected, is_forced);
+        self.log_primary_view((component, number), lost, joiners, rejected, is_forced);
         self.replicate(component, ReplicatedEvent { id: number, is_write: false }, joiners);
         let indexes = self.components[component].members.clone();
         let members = BTreeMap::from_iter(indexes.iter().map(|&index| (index, self.member(index).identity)));

@@ -56,6 +56,9 @@ pub(crate) struct Operator {
     pub has_chosen: bool,
     /// Whether repairs and waits bring back the links to members without quorum.
     pub can_repair_links: bool,
+    /// Whether those links also come back during the last queries of a plan, which therefore must have stopped each server
+    /// that this would harm. The plan for one log may stop no other node.
+    pub do_links_return_unasked: bool,
     /// Whether the hosts of the stopped peers boot right before a bootstrap, so that their servers wait for it.
     pub do_peers_boot: bool,
     pub removed_guard: Option<RemovedGuard>,
@@ -85,6 +88,7 @@ impl Operator {
             harms: BTreeSet::new(),
             has_chosen: false,
             can_repair_links: true,
+            do_links_return_unasked: true,
             do_peers_boot: false,
             removed_guard: None,
             saved,
@@ -196,7 +200,7 @@ impl Operator {
     /// Returns the members on which a step is done. A bootstrap without nodes is for the highest printed position.
     fn targets(&mut self, action: Action, nodes: &[NodeId]) -> Vec<usize> {
         if nodes.is_empty() && matches!(action, Action::MarkSafe | Action::Bootstrap) {
-            self.highest = self.printed.iter().copied().max_by_key(|&node| self.cluster.servers[node].data.len());
+            self.highest = self.most_advanced();
             return Vec::from_iter(self.highest);
         }
         let mut targets = self.cluster.members();
@@ -205,12 +209,33 @@ impl Operator {
         targets
     }
 
+    /// Returns the node that has printed the highest position. Among equals, it is one that is marked as safe.
+    fn most_advanced(&self) -> Option<usize> {
+        let servers = &self.cluster.servers;
+        self.printed.iter().copied().max_by_key(|&node| (servers[node].data.len(), servers[node].state.safe))
+    }
+
+    /// Answers [`Question::CanServersReconnect`] from what status queries show.
+    fn can_servers_reconnect(&self) -> bool {
+        let servers = &self.cluster.servers;
+        let without_quorum = (0..servers.len()).filter(|&node| self.cluster.state(node) == ServerState::NonPrimary);
+        let seqnos = BTreeSet::from_iter(without_quorum.map(|node| servers[node].data.len()));
+        let serving = self.serving_nodes();
+        let is_any_starting = (0..servers.len()).any(|node| self.cluster.state(node) == ServerState::Waiting);
+
+        match BTreeSet::from_iter(serving.iter().map(|&node| servers[node].component)).len() {
+            0 => seqnos.len() + usize::from(is_any_starting) <= 1,
+            1 => (seqnos.is_empty() && !is_any_starting) || 2 * serving.len() > servers.len(),
+            _ => false,
+        }
+    }
+
     /// Carries out a step, and returns whether it has succeeded.
     fn carry_out(&mut self, step: &Step) -> bool {
         if step.repair.is_some() {
             self.repair_network();
         }
-        if let Some(question @ Question::IsNoOtherPrimary { .. }) = &step.question {
+        if let Some(question) = step.question.as_ref().filter(|question| question.is_about_all_nodes()) {
             return self.answer(question, 0);
         }
         let targets = self.targets(step.action, &step.nodes);
@@ -280,6 +305,12 @@ impl Operator {
             Question::IsNoOtherPrimary { named } => {
                 self.serving_nodes().into_iter().all(|node| named.contains(&SimulatedCluster::id(node)))
             }
+            Question::CanServersReconnect => self.can_servers_reconnect(),
+            Question::HasNoOtherNode { named } => named.len() >= self.cluster.servers.len(),
+            Question::IsOnlyChosenMarked => {
+                let is_marked = |node: &usize| !self.answer(&Question::HasNotRunAlone, *node);
+                (0..self.cluster.servers.len()).filter(is_marked).all(|node| Some(node) == self.most_advanced())
+            }
             Question::IsStopped => is_stopped,
             Question::HasNotRunAlone => !server.state.safe || server.data.is_empty(),
             Question::HasState(ExpectedState::Cleared) => server.data.is_empty(),
@@ -313,7 +344,8 @@ impl Operator {
                 self.cluster.stop(index);
                 self.cluster.start(index, Transfer::Ist);
             }
-            Action::Wait | Action::Verify => self.reconnect(index),
+            Action::Wait => self.reconnect(index),
+            Action::Verify if self.do_links_return_unasked => self.reconnect(index),
             Action::CopyData
             | Action::MoveDataAside
             | Action::MarkSafe

@@ -160,6 +160,9 @@ fn of_stopped_node(subject: Subject<'_>, without: &[NodeId]) -> Vec<Objection> {
     if node.has_user_databases() == Some(false) {
         return Vec::from_iter(has_no_serving_peer(subject).then_some(Refusal::NoPrimaryComponent.into()));
     }
+    if node.has_unreplicated_rows() {
+        return vec![Doubt::UnreplicatedRows.into()];
+    }
     // What such a log seems to show may be the effect of the lines that it lacks.
     if !model.has_own_history(node) && !model.is_data_proven(node) {
         return vec![Doubt::MembershipNotLogged.into()];
@@ -186,16 +189,22 @@ fn about_last_view(subject: Subject<'_>, without: &[NodeId]) -> Vec<Objection> {
         return vec![Refusal::NoPrimaryComponent.into()];
     }
 
-    // Whichever member of its last primary view the cluster has continued with, that one has the node's writes.
     let Some(((_, view), log)) = last_primary_view(subject).zip(subject.log()) else {
         return vec![Doubt::ViewNotLogged.into()];
     };
     let logged = view.members.iter().filter_map(|id| model.name_of_id(log, id));
     let names = Vec::from_iter(logged.map(|name| model.display_name(node.cluster, name)));
-    let data_peers = subject.peers().filter(|peer| !peer.node.is_arbitrator);
-    let absent = Vec::from_iter(data_peers.filter(|peer| !names.contains(&peer.node.name)));
+    let data_peers = Vec::from_iter(subject.peers().filter(|peer| !peer.node.is_arbitrator));
+    let absent = Vec::from_iter(data_peers.iter().copied().filter(|peer| !names.contains(&peer.node.name)));
     let missing = missing_members(subject, &absent, view.members.len() - names.len(), without);
-    missing.into_iter().map(|member| Doubt::MemberMissedWrites(member).into()).collect()
+    if !missing.is_empty() {
+        return missing.into_iter().map(|member| Doubt::MemberMissedWrites(member).into()).collect();
+    }
+
+    // Whoever accepts the absence of all members has compared their data in another way.
+    let is_accepted = !without.is_empty() && missing_members(subject, &data_peers, 0, without).is_empty();
+    let has_survivor = node.live.peer_ids.iter().any(|id| model.was_in_last_view(id, node));
+    Vec::from_iter((!is_accepted && !has_survivor).then_some(Doubt::NoSurvivingMember.into()))
 }
 
 /// Returns the objections from the history of the data.
@@ -221,8 +230,8 @@ fn about_data(subject: Subject<'_>) -> Vec<Objection> {
 }
 
 /// Returns whether members without a log may have had a primary component beside that of the node, since its last SST. An
-/// IST does not notice that. Its log then shows that it was the last member and yet found a cluster at its next start, or
-/// that it was bootstrapped without being the last member.
+/// IST does not notice that. Its log then shows that it was the last member and yet found a cluster at its next start, that
+/// it was bootstrapped without being the last member, or that its IST began after a bootstrap.
 fn may_have_unseen_fork(subject: Subject<'_>) -> bool {
     let Subject { model, node, .. } = subject;
     let Some((id, log)) = node.log.zip(subject.log()) else { return false };
@@ -251,5 +260,5 @@ fn may_have_unseen_fork(subject: Subject<'_>) -> bool {
             lines.push(point.line);
         }
     }
-    lines.iter().any(|line| !node.ssts.iter().any(|sst| line.is_above(*sst)))
+    model.may_have_joined_fork(node) || lines.iter().any(|line| !node.ssts.iter().any(|sst| line.is_above(*sst)))
 }

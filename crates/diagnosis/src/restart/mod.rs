@@ -102,6 +102,10 @@ pub enum Doubt {
     UnnamedJoiner,
     /// This member was missing when the node left, so it may have been bootstrapped without the node's writes.
     MemberMissedWrites(NodeId),
+    /// No server of the node's last view is seen to have run since, so the cluster may have been formed from other data.
+    NoSurvivingMember,
+    /// The stopped node has rows in a table whose writes Galera does not replicate.
+    UnreplicatedRows,
     MayHaveUniqueData,
     /// A bootstrap may have created a second primary component, which the logs of the other members would show.
     UnseenFork,

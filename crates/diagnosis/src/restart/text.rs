@@ -98,6 +98,14 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
             "{member} was missing when {node} left, so a cluster that was bootstrapped from it would lack writes. \
              {USE_ARCHIVE}, or accept its absence with --without."
         ),
+        Doubt::NoSurvivingMember => format!(
+            "No server that was a member with {node} is seen to be still running, so the cluster may have been bootstrapped \
+             without its data. Run galera-rca collect for a recovery plan."
+        ),
+        Doubt::UnreplicatedRows => format!(
+            "{node} has rows in MyISAM, Aria or CSV tables, which Galera does not replicate and an SST erases. Run \
+             galera-rca collect for a recovery plan."
+        ),
         Doubt::MayHaveUniqueData => format!("The evidence does not show that the others have all data of {node}."),
         Doubt::UnseenFork => format!(
             "A node other than the last member has been bootstrapped, so {node} may have writes that the others lack. \

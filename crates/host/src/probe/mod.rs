@@ -17,6 +17,7 @@ pub mod live;
 pub mod liveness;
 pub mod local_log;
 pub mod local_node;
+pub mod peer_ids;
 pub mod port;
 mod process;
 pub mod program;

@@ -71,6 +71,8 @@ pub enum LiveFact {
     Durability(Durability),
     /// `pc.weight` in the node's option files.
     Weight(u8),
+    /// The member UUIDs with which the servers of the node's peers answer on their group ports.
+    PeerIds(Vec<String>),
 }
 
 /// What `collect` found on a host, besides the logs and the answers of the server.
@@ -84,6 +86,8 @@ pub struct Collection {
     pub state_file_modified: Option<i64>,
     /// The databases of users in the data directory or on the running server. `None` if the directory was not listed.
     pub user_databases: Option<Vec<String>>,
+    /// A table of a user has rows, and an engine whose writes the server does not replicate.
+    pub has_unreplicated_rows: bool,
     pub storage: Storage,
 }
 
@@ -157,6 +161,8 @@ pub struct LiveEvidence<'a> {
     pub cluster_address: Option<&'a [String]>,
     pub durability: Durability,
     pub configured_weight: Option<u32>,
+    /// See [`LiveFact::PeerIds`].
+    pub peer_ids: &'a [String],
     /// The server is a member and takes no part in a state transfer, but has not answered a query in time.
     pub is_not_responding: bool,
     /// See [`LiveFact::ClientPortClosed`].
@@ -300,6 +306,7 @@ impl<'a> ClusterModel<'a> {
             LiveFact::Weight(weight) => node.live.configured_weight = Some(u32::from(*weight)),
             LiveFact::Probe(probe) => node.live.probe = Some(*probe),
             LiveFact::Collection(collection) => node.live.collection = Some(collection),
+            LiveFact::PeerIds(ids) => node.live.peer_ids = ids,
             LiveFact::ClusterAddress(hosts) => node.live.cluster_address = Some(hosts),
         }
     }

@@ -103,12 +103,14 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns whether clients can write on a member or a listed host of which nothing else is known.
     pub fn service_of_unseen_hosts(&self, cluster: ClusterId) -> Answer {
-        let count = self.nodes_of(cluster).count();
+        let (count, is_only_data_node) = (self.nodes_of(cluster).count(), self.data_nodes_of(cluster).count() == 1);
         match self.unnamed_members(cluster) {
             Some(1..) => Answer::Unknown,
             _ if self.has_met_unseen_component(cluster) => Answer::Unknown,
             None if count < self.count_listed_hosts(cluster).max(2) => Answer::Unknown,
             None if self.count_listed_hosts(cluster) == 0 => Answer::ProbablyNot,
+            // The views of a node that has run alone do not show which other nodes there are.
+            _ if is_only_data_node && self.count_listed_hosts(cluster) != 1 => Answer::ProbablyNot,
             _ if count < self.count_listed_hosts(cluster) => Answer::ProbablyNot,
             _ => Answer::No,
         }

@@ -38,6 +38,9 @@ static OWN_FILE: LazyLock<Regex> = LazyLock::new(|| {
 /// A few names are enough to make a person look at the directory.
 const MAX_FOREIGN_FILES: usize = 20;
 
+/// The engines besides InnoDB that every server has, each with the extension and the size of an empty table's data file.
+const OTHER_ENGINES: [(&str, &str, u64); 3] = [("Aria", ".MAD", 8192), ("CSV", ".CSV", 0), ("MyISAM", ".MYD", 0)];
+
 /// Stands for the data directory in a command.
 const DATADIR: &str = "{datadir}";
 
@@ -74,6 +77,15 @@ pub(super) const FACTS: &[Fact] = &[
         rows: |_, answers| scan_of_data(answers)?.if_successful().map(links),
         store: |facts, lines| facts.data_links = lines.parse(parse_text),
         contents: |_| &[Content::Object],
+    },
+    Fact {
+        name: "non-innodb-engine",
+        commands: |scope| {
+            scan(scope, &["find", "-L", DATADIR, "-maxdepth", "2", "-name", "*.[CM][ASY][DV]", "-printf", r"%s %P\n"])
+        },
+        rows: |_, answers| scan_of_data(answers)?.if_successful().map(engines_with_rows),
+        store: |facts, lines| facts.non_innodb_engines = lines.parse(parse_text),
+        contents: |_| &[Content::Fixed],
     },
     Fact {
         name: "foreign-file",
@@ -135,8 +147,35 @@ fn links(output: &str) -> Rows {
     BTreeSet::from_iter(paths).into_iter().map(|path| row([path])).collect()
 }
 
+/// Returns those of the [`OTHER_ENGINES`] with which a table of a user has rows, from lines of the form `SIZE PATH`.
+fn engines_with_rows(output: &str) -> Rows {
+    let mut engines = BTreeSet::new();
+    for (size, path) in output.lines().filter_map(|line| line.split_once(' ')) {
+        let is_of_user = path.split_once('/').is_some_and(|(schema, _)| !SYSTEM_DIRECTORIES.contains(&schema));
+        for (engine, extension, empty_size) in OTHER_ENGINES {
+            if is_of_user && path.ends_with(extension) && size.parse().is_ok_and(|size: u64| size > empty_size) {
+                engines.insert(engine);
+            }
+        }
+    }
+    engines.into_iter().map(|engine| row([engine])).collect()
+}
+
 /// Returns the first of the relative paths in `output` that an SST deletes although they are not the server's.
 fn foreign_files(output: &str) -> Rows {
     let paths = BTreeSet::from_iter(output.lines().filter(|path| !OWN_FILE.is_match(path)));
     paths.into_iter().take(MAX_FOREIGN_FILES).map(|path| row([path])).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_tables_of_users_with_rows_count() {
+        let without_rows = "16384 mysql/global_priv.MAD\n8192 shop/a.MAD\n0 shop/b.MYD\n0 shop/c.CSV\n70 export.CSV\n";
+        assert_eq!(engines_with_rows(without_rows), Rows::new());
+        let with_rows = "16384 shop/a.MAD\n7 shop/b.MYD\n7 test/b#P#p0.MYD\n";
+        assert_eq!(engines_with_rows(with_rows), [["Aria"], ["MyISAM"]]);
+    }
 }

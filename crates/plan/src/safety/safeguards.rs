@@ -10,6 +10,8 @@
 //! - Before a bootstrap or `pc.bootstrap`, checks show that no other server is Primary, and arbitrators that may be are stopped.
 //! - Before nodes without quorum reconnect, an arbitrator that a bootstrap has left behind is stopped, and a check shows
 //!   that no node is Primary that the only log does not name.
+//! - In the plan for one log, a comparison of all running servers precedes whatever lets them reconnect, and a check that
+//!   the log names all nodes precedes the choice of a new primary component.
 //! - After members have loaded other TLS files, a running arbitrator gets and loads them too, before the next join.
 
 use galera_rca_model::cluster::last_view::LastView;
@@ -130,6 +132,8 @@ pub(super) enum Safeguard<'a> {
     CheckPrimary(&'a Node),
     CheckNotPrimary(&'a Node),
     CheckUnnamedPeers,
+    CheckComponents,
+    CheckListOfNodes,
     CheckStopped(&'a Node),
     CheckNotRunAlone(&'a Node),
     /// The number is the seqno that its shutdown has saved.
@@ -150,6 +154,8 @@ impl Safeguard<'_> {
             Self::CheckPrimary(node) => format!("Nothing proves that {} is still Primary.", node.id),
             Self::CheckNotPrimary(node) | Self::CheckStopped(node) => format!("{} may be Primary.", node.id),
             Self::CheckUnnamedPeers => "A node that the log does not name may be Primary.".to_owned(),
+            Self::CheckComponents => "One log does not show whether the running servers have one history.".to_owned(),
+            Self::CheckListOfNodes => "A node that the log does not name may have the newest data.".to_owned(),
             Self::CheckNotRunAlone(node)
             | Self::CheckSavedSeqno(node, _)
             | Self::CheckNotAhead(node, _)
@@ -174,6 +180,8 @@ impl Safeguard<'_> {
             Self::CheckPrimary(node) => steps.check_still_primary(node),
             Self::CheckNotPrimary(node) => steps.check_not_primary(node),
             Self::CheckUnnamedPeers => steps.check_unnamed_peers(),
+            Self::CheckComponents => steps.check_components(),
+            Self::CheckListOfNodes => steps.check_list_of_nodes(),
             Self::CheckStopped(node) => steps.check_stopped(node, NodeRole::Joiner),
             Self::CheckNotRunAlone(node) => steps.check_never_bootstrapped(node),
             Self::CheckSavedSeqno(node, seqno) => {
@@ -270,6 +278,7 @@ impl<'a> Simulation<'a> {
                 .chain(before_joins)
                 .chain(for_rivals)
                 .chain(self.safeguard_for_unnamed_peers(step))
+                .chain(self.safeguard_for_only_log(step))
                 .chain(for_arbitrators)
                 .next()
         })
@@ -285,6 +294,27 @@ impl<'a> Simulation<'a> {
         };
         (self.may_have_unnamed_primary && connects && self.nodes.iter().any(has_no_quorum))
             .then_some(Safeguard::CheckUnnamedPeers)
+    }
+
+    /// Returns the check before a step whose safety depends on what the other nodes have done out of sight of the only log.
+    fn safeguard_for_only_log(&self, step: &Step) -> Option<Safeguard<'a>> {
+        let is_chosen_without_log =
+            step.action == Action::ForcePrimary || (forms_primary_component(step) && step.nodes.is_empty());
+        if is_chosen_without_log && self.may_have_unnamed_node {
+            return Some(Safeguard::CheckListOfNodes);
+        }
+
+        let targets = Vec::from_iter(self.nodes.iter().filter(|node| step.nodes.contains(&node.node.id)));
+        let is_on_stopped_nodes = !targets.is_empty() && targets.iter().all(|node| node.condition == Condition::Down);
+        let is_partitioned = self.nodes.iter().any(|node| node.node.has_lost_quorum);
+        let is_on_arbitrator = self.arbitrators.iter().any(|arbitrator| step.nodes.contains(&arbitrator.node.id));
+        let joins_components = match step.action {
+            Action::Wait => targets.iter().any(|node| node.condition == Condition::NonPrimary),
+            Action::Start => is_on_arbitrator || step.precondition == Precondition::NoPrimaryComponent,
+            _ => can_reconnect(step) && is_partitioned && !is_on_stopped_nodes,
+        };
+        (joins_components && self.may_have_unseen_component && !self.has_bootstrapped)
+            .then_some(Safeguard::CheckComponents)
     }
 
     /// Returns whether stopping `target` may leave no server in service.
@@ -467,6 +497,8 @@ impl<'a> Simulation<'a> {
 
         let question = if self.optional_steps == 0 { step.question.as_ref() } else { None };
         self.may_have_unnamed_primary &= !matches!(question, Some(Question::IsNoOtherPrimary { .. }));
+        self.may_have_unnamed_node &= !matches!(question, Some(Question::HasNoOtherNode { .. }));
+        self.may_have_unseen_component &= question != Some(&Question::CanServersReconnect);
         for SimulatedNode { node, doubts, .. } in &mut self.nodes {
             if settles_data(step, question, node) {
                 // A rotated log can end at the right position, and lack the component in which the node got there.

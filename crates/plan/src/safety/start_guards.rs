@@ -68,23 +68,44 @@ impl<'a> Simulation<'a> {
             DataState::AsObserved => {}
         }
 
-        let can_check = Steps::new(self.state).shell(&node.id).can_run_own_check();
-        // The check would read the log that `collect` has already found to be too short.
-        let is_check_useful = can_check && !(node.is_collected && !node.has_own_history);
+        if node.has_unreplicated_rows {
+            return StartGuard::IstTest;
+        }
+
+        // The check would refuse, and ask for the evidence that `collect` has already found to prove nothing.
+        let has_collected_member = self.state.nodes.iter().any(|peer| peer.is_collected && peer.condition.is_member());
+        let is_refusal_certain = node.is_collected && (!node.has_own_history || has_collected_member);
+        let is_check_useful = Steps::new(self.state).shell(&node.id).can_run_own_check() && !is_refusal_certain;
         let is_compared = self.has_bootstrapped && (node.has_own_history || joiner.doubts.is_position_known());
 
         // No position shows a run without Galera, so after a comparison the check still adds the node's log.
         if node.is_data_proven || (is_compared && (node.has_own_history || !is_check_useful)) {
-            StartGuard::StateFile(expected_state(node))
+            StartGuard::StateFile(self.expected_state(node))
         } else if is_check_useful {
             let peers = self.state.nodes.iter().filter(|peer| is_compared && peer.id != node.id);
             let without = peers.map(|peer| &peer.id).chain(&self.state.choices.without);
+            // Positions that a person has compared do not show a fork among the nodes without a log.
+            let is_history_known = is_compared && self.state.only_log.is_none();
             StartGuard::OwnCheck {
                 without: without.cloned().collect(),
-                compared_state: is_compared.then(|| expected_state(node)),
+                compared_state: is_history_known.then(|| self.expected_state(node)),
             }
         } else {
             StartGuard::IstTest
+        }
+    }
+
+    /// Returns the state that the evidence leads one to expect.
+    fn expected_state(&self, node: &Node) -> ExpectedState {
+        // The provider resets the file when it requests a transfer.
+        let has_requested_transfer =
+            node.last_transfer != LastTransfer::Complete || node.runs.has_interrupted_sst_script;
+        ExpectedState::Member {
+            uuid: node.state_uuid.clone(),
+            may_be_marked_safe: node.is_marked_safe || node.last_service == LastService::LastMember,
+            may_lack_state: node.expects_sst() || (has_requested_transfer && !node.condition.is_member()),
+            // Before a bootstrap, the plan has checked each node itself.
+            unused_since: node.evidence_end.filter(|_| !self.has_bootstrapped),
         }
     }
 }
@@ -96,15 +117,4 @@ pub(super) enum DataState {
     Cleared,
     /// The node has become a member, so it has the data of the cluster.
     Joined,
-}
-
-/// Returns the `grastate.dat` that the evidence leads one to expect.
-fn expected_state(node: &Node) -> ExpectedState {
-    // The provider resets the file when it requests a transfer.
-    let has_requested_transfer = node.last_transfer != LastTransfer::Complete || node.runs.has_interrupted_sst_script;
-    ExpectedState::Member {
-        uuid: node.state_uuid.clone(),
-        may_be_marked_safe: node.is_marked_safe || node.last_service == LastService::LastMember,
-        may_lack_state: node.expects_sst() || (has_requested_transfer && !node.condition.is_member()),
-    }
 }

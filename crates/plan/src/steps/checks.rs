@@ -13,6 +13,9 @@ use crate::fault::{Check, RemedyStep};
 use crate::state::{Condition, Node, Position, Suspicion};
 use crate::{Action, Command, NodeRole, Precondition, Question, Step};
 
+const COMPONENT_QUERY: &str =
+    "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_cluster_size','wsrep_last_committed')";
+
 impl Steps<'_> {
     /// Checks that the cluster is running on `node`, or on any other member if none is known.
     pub(crate) fn check_primary(self, node: Option<&Node>) -> Step {
@@ -95,6 +98,30 @@ impl Steps<'_> {
         let step = step.explained("The log may not name all nodes in wsrep_cluster_address.").on(NodeRole::Every, &[]);
         let step = Step { on, ..step }.asking(&self.cluster_shell(), Question::IsNoOtherPrimary { named });
         step.or_else("If it is Primary, do not continue:", vec![self.collect()])
+    }
+
+    /// Checks that no running server has writes which it would lose by connecting to the others.
+    pub(crate) fn check_components(self) -> Step {
+        let shell = self.cluster_shell();
+        let step = Step::new(Rejoin, Action::Inspect, "Compare the running servers, before they can reconnect.");
+        let step = step.explained("One log does not show a primary component that somebody has formed elsewhere.");
+        // A server that is still starting answers no query.
+        let commands = shell.commands(Operation::IsActive).into_iter().chain([shell.sql(COMPONENT_QUERY)]);
+        let step = step.on(NodeRole::Member, &[]).running(commands, Risk::None);
+        let step = Step { on: "each node".to_owned(), ..step };
+        step.asking(&shell, Question::CanServersReconnect).or_else("If not, do not continue:", vec![self.collect()])
+    }
+
+    /// Checks that the only log has named all data nodes, before one of them is made primary.
+    pub(crate) fn check_list_of_nodes(self) -> Step {
+        let (shell, named) = (self.cluster_shell(), self.state.nodes.iter().map(|node| node.id.clone()).collect());
+        let step = Step::new(Rejoin, Action::Inspect, "Read wsrep_cluster_address.");
+        let step = step.explained("A node that the log does not name may have the newest data.");
+        let step =
+            step.on(NodeRole::Member, &[]).running(shell.commands(Operation::PrintBootstrapSettings), Risk::None);
+        let step = Step { on: "any node".to_owned(), ..step };
+        step.asking(&shell, Question::HasNoOtherNode { named })
+            .or_else("If not, do not continue:", vec![self.collect()])
     }
 
     /// Checks that a node without quorum is where the evidence left it, before one is made primary.

@@ -89,13 +89,24 @@ impl Steps<'_> {
             .until_synced(&shell);
         let bootstrap = offer_to_release_holds(bootstrap, &shell, candidates);
 
-        let mut steps = vec![self.compare_positions(candidates), mark, bootstrap];
+        let mut steps = vec![self.compare_positions(candidates)];
+        steps.extend(self.state.only_log.as_ref().map(|_| self.check_others_unmarked(&shell)));
+        steps.extend([mark, bootstrap]);
         if shell.supports(Operation::EndBootstrap) {
             let text = "Remove the bootstrap setting, even if the start has failed. A later start would form a second cluster.";
             let end = on_highest(Action::Fix, text).omitted_from_outline();
             steps.push(end.performing(&shell, Operation::EndBootstrap, Risk::Low));
         }
         steps
+    }
+
+    /// Checks that no node has run alone whose seqno has lost the comparison. Its writes would be in no other node.
+    fn check_others_unmarked(self, shell: &Shell) -> Step {
+        let step =
+            Step::new(Rejoin, Action::Inspect, "Check that the node has not run alone.").on(NodeRole::Every, &[]);
+        let step = Step { on: "each node other than the chosen one".to_owned(), ..step };
+        let otherwise = "If one has, choose it if it has the highest seqno too. Otherwise do not continue:";
+        step.asking(shell, Question::IsOnlyChosenMarked).or_else(otherwise, vec![self.collect()])
     }
 
     /// Asks a person to choose the candidate with the highest seqno, and names the cases in which that is not safe.

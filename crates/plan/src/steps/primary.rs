@@ -96,7 +96,9 @@ impl Steps<'_> {
     /// `safe_to_bootstrap: 1`.
     pub(super) fn bootstrapping(self, step: Step, shell: &Shell, position: Option<Question>) -> Step {
         let peers = Vec::from_iter(self.state.nodes.iter().filter(|node| !step.nodes.contains(&node.id)));
-        let guards = self.require_stopped_peers(shell, &peers);
+        let own_port =
+            self.state.nodes.iter().find(|node| step.nodes.contains(&node.id)).and_then(|own| own.group_port);
+        let guards = self.require_stopped_peers(shell, &peers, own_port);
         let stopped_peers = match self.state.may_have_unnamed_peers {
             true => StoppedPeers::Listed,
             false => StoppedPeers::Named(peers.iter().map(|peer| peer.id.clone()).collect()),

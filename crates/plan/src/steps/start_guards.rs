@@ -1,5 +1,6 @@
 //! Writes the guard of every start of a joiner, and the guard that keeps a bootstrap from overwriting a waiting peer.
 
+use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::Rejoin;
 use galera_rca_rules::tables::platform::{Manager, Operation};
@@ -94,13 +95,15 @@ impl Steps<'_> {
         // FIX shows no script, but it refers to the runbook after a clearing anyway.
         let is_short = !start.run.iter().any(Command::is_script);
         let can_chain = !start.run.is_empty() && (is_short || expected == ExpectedState::Cleared);
-        if let Some(test) = expected.test(shell).filter(|_| can_chain && !is_on_volume) {
-            let commands = [&[test], &start.run[..], &[Command::complete("echo done")]].concat();
+        if let Some(tests) = expected.tests(shell).filter(|_| can_chain && !is_on_volume) {
+            let commands = [&tests[..], &start.run[..], &[Command::complete("echo done")]].concat();
             let text = format!(
-                "{} Unless the command prints 'done', grastate.dat is not as expected or the start has failed.",
+                "{} Unless the command prints 'done', the node has changed since the evidence ends, or the start has failed.",
                 start.text
             );
             let run = match is_short {
+                // The parentheses make the last line of a long command a syntax error if it is pasted alone.
+                true if tests.len() > 1 => Command::chain(&commands).between("( ", " )"),
                 true => Command::chain(&commands),
                 false => Command::script(&Vec::from_iter(commands.into_iter().map(Line::Run))),
             };
@@ -175,13 +178,13 @@ impl Steps<'_> {
 
     /// Returns the guards that fail unless each of `peers` is stopped, for the bootstrap that `shell` is for. A server that
     /// waits in its start would join at once, and an SST could replace its data.
-    pub(super) fn require_stopped_peers(self, shell: &Shell, peers: &[&Node]) -> Vec<Line> {
+    pub(super) fn require_stopped_peers(self, shell: &Shell, peers: &[&Node], own_port: Option<u16>) -> Vec<Line> {
         let platform = &shell.host.platform;
         if shell.supports(Operation::RequireClosedPorts) {
             let addresses: Option<Vec<String>> = peers.iter().map(|peer| group_address(peer)).collect();
             return match addresses.filter(|_| !self.state.may_have_unnamed_peers) {
                 Some(addresses) if addresses.is_empty() => Vec::new(),
-                addresses => require_closed_ports(shell, addresses),
+                addresses => require_closed_ports(shell, addresses, own_port),
             };
         }
 
@@ -197,12 +200,24 @@ impl Steps<'_> {
     }
 }
 
-/// Returns the guard that fails unless each of the `addresses` refuses a connection. Without them, a person inserts them.
-pub(crate) fn require_closed_ports(shell: &Shell, addresses: Option<Vec<String>>) -> Vec<Line> {
+/// Returns the guards that fail unless each of the `addresses` refuses a connection, and nobody connects to the node's own
+/// group port. Without addresses, a person inserts them.
+pub(crate) fn require_closed_ports(shell: &Shell, addresses: Option<Vec<String>>, own_port: Option<u16>) -> Vec<Line> {
     let words = addresses.map_or("$(echo {peers})".to_owned(), |addresses| addresses.join(" "));
-    let tests = shell.commands_with(Operation::RequireClosedPorts, &words, CommandValues::new());
-    let condition = "each other node must refuse a connection to its group port";
-    tests.into_iter().map(|test| Line::Require { test, condition: condition.to_owned() }).collect()
+    let family = if words.contains('[') { "TCP6" } else { "TCP" };
+    let listener = format!("{family}-LISTEN:{}", own_port.unwrap_or(DEFAULT_GROUP_PORT));
+
+    // A firewall can refuse the connection in place of a server that waits, but that server keeps dialing this node.
+    let guards = [
+        (Operation::RequireClosedPorts, words, "each other node must refuse a connection to its group port"),
+        (Operation::RequireNoConnection, listener, "no other node may be trying to connect to this one"),
+    ];
+    let mut lines = Vec::new();
+    for (operation, arguments, condition) in guards {
+        let tests = shell.commands_with(operation, &arguments, CommandValues::new());
+        lines.extend(tests.into_iter().map(|test| Line::Require { test, condition: condition.to_owned() }));
+    }
+    lines
 }
 
 /// Returns the host and port at which a node listens for group communication, as a shell word.
@@ -222,23 +237,33 @@ fn check_before_start(shell: &Shell, without: &[NodeId]) -> Vec<Command> {
 }
 
 impl ExpectedState {
-    /// Returns the command that fails unless it can read `grastate.dat`, and that is as expected.
-    pub(crate) fn test(&self, shell: &Shell) -> Option<Command> {
+    /// Returns the commands that fail unless `grastate.dat` is readable and as expected, and the server has not run since.
+    pub(crate) fn tests(&self, shell: &Shell) -> Option<Vec<Command>> {
         let run = |operation, arguments: &str| shell.commands_with(operation, arguments, CommandValues::new()).pop();
-        let Self::Member { uuid, may_be_marked_safe, may_lack_state } = self else {
-            return run(Operation::TestStateFile, r#"test ! -s "$0""#);
+        let Self::Member { uuid, may_be_marked_safe, may_lack_state, unused_since } = self else {
+            return Some(vec![run(Operation::TestStateFile, r#"test ! -s "$0""#)?]);
         };
 
         let uuid = uuid.as_deref().and_then(|uuid| shell_word(abbreviate_uuid(uuid), CaptureType::Uuid));
         let flag = if *may_be_marked_safe { "" } else { ".*bootstrap: 0" };
         // With -z, the pattern spans the lines of the file.
         let state = format!("{}{flag}", uuid.as_deref().unwrap_or("0*[1-9a-f]"));
-        if *may_lack_state {
+        let of_file = if *may_lack_state {
             run(Operation::TestStateFile, &format!(r#"test ! -s "$0" || grep -qzE "uuid: *(00000000|{state})" "$0""#))
         } else {
             run(Operation::SearchStateFile, &format!("-qz 'uuid: *{state}'"))
-        }
+        }?;
+
+        let since = unused_since.filter(|_| shell.host.platform.manager.is_none()).map(journal_time);
+        let of_journal = since.and_then(|since| run(Operation::RequireNoLaterStart, &since));
+        Some([of_file].into_iter().chain(of_journal).collect())
     }
+}
+
+/// Returns a time as a shell word for `journalctl`, which reads one without a zone as the local time of its host.
+fn journal_time(time: Timestamp) -> String {
+    let zone = if time.offset.is_some() { " UTC" } else { "" };
+    format!("'{}{zone}'", time.utc_or_local().format("%F %T"))
 }
 
 /// Returns the command that prints `IST` if the stopped node will join by IST. A person inserts the values of a member.

@@ -243,6 +243,10 @@ pub enum Operation {
     CheckBeforeStart,
     /// Succeeds only if each of the addresses `{command}` refuses a connection.
     RequireClosedPorts,
+    /// Listens at the `socat` address `{command}` for longer than a waiting server takes to dial again. Fails if one does.
+    RequireNoConnection,
+    /// Fails if a start of the server has succeeded since the time `{command}`.
+    RequireNoLaterStart,
     /// Fails after [`Self::RecordDeletion`].
     RequireFirstDeletion,
     /// Creates the empty file `{marker}`.

@@ -5,11 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use chrono::NaiveDateTime;
+use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_log::parse::timestamp::Timestamp;
 
 use super::{BootstrapPoint, DataHistory, Formation, Standing};
 use crate::cluster::{ClusterModel, NodeHistory};
 use crate::facts::LogFact;
+use crate::identity::id::is_same_id;
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::membership::{DepartureKind, MembershipRecord, View};
@@ -27,9 +29,42 @@ impl<'a> ClusterModel<'a> {
     /// lacks no line since.
     pub fn has_own_history(&self, node: &NodeHistory<'_>) -> bool {
         let Some(log) = self.log_of(node) else { return false };
-        let was_member_in = |process: usize| log.process(process).is_some_and(had_state);
-        let last_view = log.membership.views().rfind(|(record, view)| view.is_primary && was_member_in(record.process));
-        last_view.is_some_and(|(record, _)| self.is_complete_since(node, log.cluster_time(record.position.time)))
+        last_membership(log)
+            .is_some_and(|(record, _)| self.is_complete_since(node, log.cluster_time(record.position.time)))
+    }
+
+    /// Returns whether the server with the member UUID `id` was a data node of the last view in which `node` was a member.
+    /// Every start changes that UUID, so a server that still has it also has all writes of that view.
+    pub fn was_in_last_view(&self, id: &str, node: &NodeHistory<'_>) -> bool {
+        let Some(log) = self.log_of(node) else { return false };
+        let Some((_, view)) = last_membership(log) else { return false };
+        let is_arbitrator = self.name_of_id(log, id).is_some_and(|name| self.is_arbitrator(node.cluster, name));
+        !is_arbitrator && view.members.iter().any(|member| is_same_id(member, id))
+    }
+
+    /// Returns whether the node has joined by IST after a bootstrap that no log shows and that may have been behind it, and
+    /// has not received an SST since.
+    pub fn may_have_joined_fork(&self, node: &NodeHistory<'_>) -> bool {
+        let Some(log) = self.log_of(node) else { return false };
+        let Some(join) = log.membership.view_sequence.last_break else { return false };
+
+        let mut ssts = log.processes.iter().filter(|process| process.availability.sst_received.is_some());
+        let bootstrap = self.data_history_of(node.cluster).and_then(|history| history.bootstraps.last());
+        let is_replayed = bootstrap.is_some_and(|point| point.line.at > log.cluster_time(join.after));
+        !is_replayed && !ssts.any(|process| process.number >= join.process)
+    }
+
+    /// Returns the time on the node's own clock at which its evidence ends, for a node that is out of service.
+    pub fn end_of_own_evidence(&self, node: &NodeHistory<'_>) -> Option<Timestamp> {
+        let (log, outage) = (self.log_of(node)?, node.open_outage()?);
+        if let Some(collected) = node.live.collection.and_then(|collection| collection.at) {
+            return Some(collected);
+        }
+
+        // A server that dies logs nothing, so its last line can be that of its start.
+        let last = log.files.iter().filter_map(|file| file.last_time).max_by_key(Timestamp::utc_or_local)?;
+        let silence = outage.start.at? - log.cluster_time(Some(last))?;
+        Some(Timestamp { time: last.time.checked_add_signed(silence.max(TimeDelta::zero()))?, ..last })
     }
 
     /// Returns whether nothing suggests that the node's log lacks a line after the cluster time `since`.
@@ -75,10 +110,15 @@ impl<'a> ClusterModel<'a> {
         let Some(history) = self.data_history_of(node.cluster) else { return false };
         let peers = Vec::from_iter(self.data_nodes_of(node.cluster).filter(|peer| peer.name != node.name));
         let standing = history.node(node.name).map_or(&Standing::Unknown, |data| &data.standing);
-        if matches!(standing, Standing::Unique(_)) {
+        if matches!(standing, Standing::Unique(_)) || self.may_have_joined_fork(node) || node.has_unreplicated_rows() {
             return false;
         }
-        if peers.iter().any(|peer| self.is_departure_witnessed(node, peer)) {
+
+        let has_stayed_member = |peer: &NodeHistory<'_>| {
+            let id = peer.live.status().and_then(|status| status.member_id.as_deref());
+            peer.is_serving() && id.is_some_and(|id| self.was_in_last_view(id, node)) && self.has_own_history(node)
+        };
+        if peers.iter().any(|peer| has_stayed_member(peer) || self.is_departure_witnessed(node, peer)) {
             return true;
         }
 
@@ -139,6 +179,12 @@ impl<'a> ClusterModel<'a> {
         lost.retain(|id| last.members.len() < size_before && self.name_of_id(log, id).is_none());
         lost.into_iter().filter(|id| last.members.iter().all(|member| **member != **id)).collect()
     }
+}
+
+/// Returns the last primary view in which the server of a log had the data of its cluster.
+fn last_membership(log: &Log) -> Option<(&MembershipRecord, &View)> {
+    let was_member_in = |process: usize| log.process(process).is_some_and(had_state);
+    log.membership.views().rfind(|(record, view)| view.is_primary && was_member_in(record.process))
 }
 
 /// Returns whether a server that was in a primary view also had the data of that cluster. A joiner is in the view first.
