@@ -65,12 +65,10 @@ impl LineBlock {
         out
     }
 
-    /// Returns the lines without their passwords. Pass the same `mask` for consecutive blocks of a log.
+    /// Returns the lines that `mask` releases. Pass the same `mask` for consecutive blocks of a log, and then flush it.
     pub fn mask_passwords(&self, mask: &mut PasswordMask) -> Vec<u8> {
         let mut out = Vec::with_capacity(self.text.len());
-        for line in self.lines() {
-            out.extend_from_slice(mask.apply(line).as_deref().unwrap_or(line));
-        }
+        self.lines().for_each(|line| mask.push(line, &mut out));
         out
     }
 

@@ -1,7 +1,7 @@
 //! Masks the passwords in a collected log, because even an archive that is not redacted is passed on.
 
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Write as _};
+use std::io::{self, BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Write};
 use std::path::Path;
 
 use galera_rca_input::open_file;
@@ -21,18 +21,28 @@ pub(super) struct MaskedLog {
 
 /// Returns `None` if the log has no password, and can be kept as it is.
 pub(super) fn mask_passwords(log: &File) -> io::Result<Option<MaskedLog>> {
-    let (mut mask, mut has_password) = (PasswordMask::default(), false);
-    let is_complete = for_each_line(log, |line| {
-        has_password = has_password || mask.apply(line).is_some();
-        Ok(())
-    })?;
-    if is_complete && !has_password {
+    let mut mask = PasswordMask::default();
+    if copy_masked(log, &mut mask, &mut io::sink())? && !mask.has_masked() {
         return Ok(None);
     }
 
     let mut out = BufWriter::new(tempfile::tempfile()?);
-    for_each_line(log, |line| out.write_all(mask.apply(line).as_deref().unwrap_or(line)))?;
+    let is_complete = copy_masked(log, &mut PasswordMask::default(), &mut out)?;
     Ok(Some(MaskedLog { file: out.into_inner()?, is_complete }))
+}
+
+/// Writes the log without its passwords to `out`. Returns whether it was read to its end.
+fn copy_masked(log: &File, mask: &mut PasswordMask, out: &mut impl Write) -> io::Result<bool> {
+    let mut masked = Vec::new();
+    let is_complete = for_each_line(log, |line| {
+        mask.push(line, &mut masked);
+        out.write_all(&masked)?;
+        masked.clear();
+        Ok(())
+    })?;
+    mask.flush(&mut masked);
+    out.write_all(&masked)?;
+    Ok(is_complete)
 }
 
 /// Passes each line with its ending to `visit`. Returns whether the log was read to its end.

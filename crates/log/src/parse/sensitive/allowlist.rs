@@ -4,18 +4,15 @@ use std::borrow::Cow;
 
 use super::statement::operation_len;
 
-/// Lowercase names that every server has, and placeholders that are printed in place of a name.
+/// Lowercase words that only say whether there is a value, as in `(using password: YES)`.
+const PLACEHOLDERS: &[&str] = &[
+    "", "*", "***", "-", "(null)", "null", "nil", "none", "set", "not set", "yes", "no", "on", "off", "true", "false",
+];
+
+/// Lowercase words that are printed in place of a name, and the accounts, hosts and programs of every server.
 const GENERIC_NAMES: &[&str] = &[
-    "",
     "%",
-    "*",
-    "***",
     "*any*",
-    "-",
-    "(null)",
-    "null",
-    "nil",
-    "none",
     "auto",
     "any",
     "unknown",
@@ -42,32 +39,14 @@ const GENERIC_NAMES: &[&str] = &[
     "mysql.infoschema",
     "system user",
     "event_scheduler",
-    "public",
     "information_schema",
     "performance_schema",
-    "sys",
-    "primary",
     "gen_clust_index",
-    "read",
-    "default",
-    "set",
-    "not set",
-    "yes",
-    "no",
-    "on",
-    "off",
-    "true",
-    "false",
-    "ui",
-    "galera",
-    "wsrep",
-    "pxc",
     "garbd",
     "socat",
     "rsync",
     "stunnel",
     "systemd",
-    "kernel",
     "mysqld_safe",
     "stdout",
     "stderr",
@@ -76,6 +55,10 @@ const GENERIC_NAMES: &[&str] = &[
     "::",
     "::1",
 ];
+
+/// Words of the server that stand in the place of a name, as in `for key 'PRIMARY'`, and that a node can be called too.
+const SERVER_WORDS: &[&str] =
+    &["public", "sys", "primary", "read", "default", "ui", "galera", "wsrep", "pxc", "kernel"];
 
 /// Schemas whose tables every server has.
 const SYSTEM_SCHEMAS: &[&str] = &["mysql", "information_schema", "performance_schema", "sys"];
@@ -109,15 +92,26 @@ const VENDOR_DOMAINS: &[&str] = &[
 const SYSTEMD_UNIT_SUFFIXES: &[&str] = &[".service", ".socket", ".target", ".slice", ".scope", ".timer", ".mount"];
 
 /// Returns whether a value needs no redaction: a generic name, a netmask, a server variable, a systemd unit, or a
-/// placeholder in angle brackets, optionally after an SQL verb.
+/// placeholder.
 pub fn is_allowlisted(value: &str) -> bool {
     let lower = lowercase(value);
     GENERIC_NAMES.contains(&&*lower)
+        || is_server_word(&lower)
         || lower.starts_with("255.")
-        || lower.starts_with("wsrep_")
-        || lower.starts_with("innodb_")
         || SYSTEMD_UNIT_SUFFIXES.iter().any(|unit| lower.ends_with(unit))
+        || is_placeholder(value)
+}
+
+/// Returns whether a value only stands for one: a word such as `YES`, or a text in angle brackets, optionally after an SQL
+/// verb. No other value is harmless as a password, because people do choose `root` and `mariadb`.
+pub fn is_placeholder(value: &str) -> bool {
+    PLACEHOLDERS.iter().any(|placeholder| value.eq_ignore_ascii_case(placeholder))
         || (value.ends_with('>') && value[operation_len(value.as_bytes())..].trim_start().starts_with('<'))
+}
+
+/// Returns whether a lowercase value is harmless only because the server uses that word, or such a word, for itself.
+pub fn is_server_word(lower: &str) -> bool {
+    SERVER_WORDS.contains(&lower) || lower.starts_with("wsrep_") || lower.starts_with("innodb_")
 }
 
 /// Returns `text` in lower case. Most names already are, and are not copied.

@@ -56,7 +56,7 @@ fn password_spans(line: &[u8]) -> Vec<SensitiveSpan> {
     // `(using password: YES)` contains no password.
     spans.retain(|span| {
         span.kind == SpanKind::Password
-            && !allowlist::is_allowlisted(&String::from_utf8_lossy(&line[span.start..span.end]))
+            && !allowlist::is_placeholder(&String::from_utf8_lossy(&line[span.start..span.end]))
     });
     spans
 }

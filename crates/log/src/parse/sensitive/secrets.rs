@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use aho_corasick::AhoCorasick;
 
-use super::allowlist::is_allowlisted;
+use super::allowlist::is_placeholder;
 use super::secret_end::{Unquoted, secret_end};
 use super::span::{NameKind, SensitiveSpan, SpanKind};
 
@@ -256,7 +256,7 @@ fn find_value(line: &[u8], keyword_start: usize, mut cursor: usize) -> Option<st
 fn starts_with_harmless_word(text: &[u8]) -> bool {
     let length = text.iter().take_while(|byte| byte.is_ascii_alphabetic()).count();
     let is_whole_word = text.get(length).is_none_or(|byte| b" ,)".contains(byte));
-    length > 0 && is_whole_word && is_allowlisted(&String::from_utf8_lossy(&text[..length]))
+    length > 0 && is_whole_word && is_placeholder(&String::from_utf8_lossy(&text[..length]))
 }
 
 /// Returns the quote at `offset`, including any backslashes that escape it inside an enclosing string.

@@ -44,7 +44,20 @@ static INTRODUCTION: LazyLock<Regex> = LazyLock::new(|| {
 
 /// Returns the values in the SQL errors of a line. `known` are the spans that the other detectors have found.
 pub(super) fn find_spans(line: &[u8], known: &[SensitiveSpan]) -> Vec<SensitiveSpan> {
-    let mut values = Vec::new();
+    let values = find_errors(line).into_iter().flat_map(|error| values_in_error(line, error, known));
+    let values = values.filter(|range| !range.is_empty());
+    values.map(|Range { start, end }| SensitiveSpan { start, end, kind: SpanKind::Value }).collect()
+}
+
+/// Returns whether a line ends within a value of an error, or within a text that is not the server's. Either can have
+/// line breaks, also at its start.
+pub(super) fn is_unfinished(line: &[u8]) -> bool {
+    let Some(error) = find_errors(line).pop() else { return false };
+    values_in_error(line, error, &[]).iter().any(|value| value.end >= line.trim_ascii_end().len())
+}
+
+fn find_errors(line: &[u8]) -> Vec<Range<usize>> {
+    let mut errors = Vec::new();
     let may_have_error = ["rror '", "Scheduler: [", "on table ", "vote on "]
         .iter()
         .any(|marker| memmem::find(line, marker.as_bytes()).is_some());
@@ -58,10 +71,9 @@ pub(super) fn find_spans(line: &[u8], known: &[SensitiveSpan]) -> Vec<SensitiveS
             _ => None,
         };
         position = start + length.unwrap_or(rest.len());
-        values.extend(values_in_error(line, start..position, known));
+        errors.push(start..position);
     }
-    let values = values.into_iter().filter(|range| !range.is_empty());
-    values.map(|Range { start, end }| SensitiveSpan { start, end, kind: SpanKind::Value }).collect()
+    errors
 }
 
 fn values_in_error(line: &[u8], error: Range<usize>, known: &[SensitiveSpan]) -> Vec<Range<usize>> {

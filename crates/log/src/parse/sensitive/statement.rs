@@ -8,6 +8,7 @@ use memchr::memmem::Finder;
 use regex::bytes::Regex;
 
 use super::span::{SensitiveSpan, SpanKind};
+use super::sql_error;
 use crate::format::find_server_line_start;
 use crate::parse::line_prefix::parse_line_prefix;
 use crate::quotation::error_code_start;
@@ -217,14 +218,7 @@ impl SqlContinuation {
         if spans.iter().any(is_open_value) {
             return Some(open(StatementLayout::Quoted));
         }
-        // The text of an error has no quotes after the name of an event or a table.
-        let is_open_error = |span: &SensitiveSpan| {
-            let before = &line[..span.start];
-            span.kind == SpanKind::Value
-                && span.end == line.len()
-                && (before.ends_with(b"] ") || before.ends_with(b"; "))
-        };
-        if spans.iter().any(is_open_error) {
+        if sql_error::is_unfinished(line) {
             return Some(open(StatementLayout::Unquoted));
         }
         static THREAD_ROW: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("OS thread handle"));
