@@ -144,6 +144,9 @@ impl NodeFile {
             Content::Container(container) => SavedContainer::new(redactor.redact_container(&container)).to_json(),
             Content::Text(text) if self.kind == FileKind::OptionFile => redactor.redact_option_file(&text),
             Content::Text(text) if self.kind == FileKind::HostFacts => redactor.redact_host_facts(&text),
+            Content::Text(text) if self.kind == FileKind::HostName => {
+                text.lines().map(|line| redactor.redact_machine(line) + "\n").collect()
+            }
             Content::Text(text) if has_measurements => redactor.redact_measurements(&text),
             Content::Text(text) => redactor.redact(&text),
         };
@@ -191,6 +194,9 @@ fn copy_shared_records(path: &Path, progress: Progress, out: &mut dyn Write) -> 
     while let Some(block) = lines.read_block() {
         out.write_all(&block.mask_passwords(&mut mask))?;
     }
+    let mut last_lines = Vec::new();
+    mask.flush(&mut last_lines);
+    out.write_all(&last_lines)?;
     lines.take_error().map_or(Ok(()), Err)?;
     drop(lines);
     Ok(filter.removed_records)
@@ -348,7 +354,7 @@ impl NodeFiles {
             }
             redactor.check_capacity()?;
         }
-        self.names.iter().for_each(|name| redactor.add_host(name));
+        self.names.iter().for_each(|name| redactor.add_machine(name));
         Ok(())
     }
 }
@@ -430,11 +436,12 @@ fn relative_output_path(node_dir: &NodeDir, path: &Path) -> String {
 /// Assigns each file a unique output path. With a `redactor`, the path contains no secret.
 pub(crate) fn assign_output_paths(files: Vec<NodeFile>, redactor: Option<&Redactor>) -> Vec<(String, NodeFile)> {
     let redact = |text: &str| redactor.map_or_else(|| text.to_owned(), |redactor| redactor.redact(text));
+    let redact_name = |name: &str| redactor.map_or_else(|| name.to_owned(), |redactor| redactor.redact_machine(name));
     let is_shareable = |name: &String| match redactor {
         Some(_) => NameKind::parse_pseudonym(name).is_some(),
         None => is_safe_host_name(name),
     };
-    let name_of = |file: &NodeFile| (file.node_dir.0, file.node_dir.1.as_deref().map(redact));
+    let name_of = |file: &NodeFile| (file.node_dir.0, file.node_dir.1.as_deref().map(redact_name));
     let node_dirs: BTreeSet<(usize, Option<String>)> = files.iter().map(name_of).collect();
     let mut used = BTreeSet::new();
     let assign_path = |file: NodeFile| {

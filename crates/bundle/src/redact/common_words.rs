@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::LazyLock;
 
 use galera_rca_log::file_name;
+use galera_rca_log::parse::sensitive::allowlist::{is_allowlisted, is_server_word, lowercase};
 use galera_rca_node::configuration::table::option_tables;
 
 /// Common English words, the words of the server's routine messages, and those of the report templates, in lower case.
@@ -67,12 +68,16 @@ pub(crate) fn is_generic_name(name: &str) -> bool {
     split_words(&letters).filter(|word| !word.contains(['_', '-'])).all(is_common_word)
 }
 
-/// Returns whether a node that is named after its file has no name of its own, as with `error.log` or standard input.
-pub(crate) fn is_kind_of_log(name: &str) -> bool {
-    const OTHER_WORDS: [&str; 10] =
-        ["daemon", "general", "input", "journal", "kern", "log", "server", "standard", "stderr", "stdin"];
-    let mut words = name.split(|character: char| !character.is_alphanumeric()).filter(|word| !word.is_empty());
-    words.all(|word| file_name::is_generic(word) || OTHER_WORDS.contains(&word) || word.parse::<u64>().is_ok())
+/// Returns whether `word` says what a log is, as in `error.log`, and not whose it is.
+pub(crate) fn is_kind_of_log(word: &str) -> bool {
+    file_name::is_generic(word) || ["daemon", "general", "journal", "kern", "log", "server"].contains(&word)
+}
+
+/// Returns whether a node with this name shares it with something of every server, as `primary` and `error` do. Such a
+/// name is replaced only where it stands for the node.
+pub(crate) fn is_shared_node_name(name: &str) -> bool {
+    let lower = lowercase(name);
+    (is_server_word(&lower) && !is_server_option(&lower)) || (is_kind_of_log(&lower) && !is_allowlisted(name))
 }
 
 #[cfg(test)]

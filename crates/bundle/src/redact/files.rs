@@ -19,7 +19,7 @@ use galera_rca_node::tls_facts::TLS_FACTS_FILE;
 use galera_rca_readiness::tls::settings::tls_settings;
 use galera_rca_session::ScannedInputs;
 
-use super::common_words::is_kind_of_log;
+use super::common_words::is_shared_node_name;
 use super::pseudonym_map::normalize_secret;
 use super::scan::FoundSecrets;
 use super::{Redactor, SecretTextKind, normalize_host};
@@ -32,7 +32,7 @@ impl Redactor {
             self.learn_from_unknown_option(option);
         }
         for discovered in &inputs.discovered {
-            discovered.name.iter().for_each(|name| self.add_host(name));
+            discovered.name.iter().for_each(|name| self.add_machine(name));
             for (path, text) in discovered.files() {
                 if path.ends_with(HOST_FACTS_FILE) {
                     self.learn_from_host_facts(&String::from_utf8_lossy(text));
@@ -112,9 +112,7 @@ impl Redactor {
         }
         let saved = inputs.node_files.state_files.iter().map(|state_file| (&state_file.path, &state_file.node_name));
         for (path, node) in document.inputs.iter().map(|input| (&input.name, &input.node)).chain(saved) {
-            if !is_kind_of_log(node) {
-                self.add_node(node);
-            }
+            self.add_node(node);
             self.add_path(path);
         }
     }
@@ -130,7 +128,7 @@ impl Redactor {
     }
 
     fn learn_from_node_sample(&mut self, node: &NodeSample) {
-        self.add_host(&node.name);
+        self.add_machine(&node.name);
         for session in node.connections.iter().chain(&node.earlier_connections) {
             let process = &session.process;
             self.add_text(SecretTextKind::Sql, process.statement.as_bytes());
@@ -195,6 +193,11 @@ impl Redactor {
     /// Records a host or pod name that might not appear in any log line.
     pub fn add_host(&mut self, name: &str) {
         self.add(NameKind::Host, name.as_bytes());
+    }
+
+    /// Records the name under which the files of a node were saved, which is usually that of its host.
+    pub fn add_machine(&mut self, name: &str) {
+        if is_shared_node_name(name) { self.add_node(name) } else { self.add_host(name) }
     }
 
     /// Learns from a file that holds name-value pairs, such as an option file or status output.

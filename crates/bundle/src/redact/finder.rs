@@ -9,8 +9,9 @@ use aho_corasick::{AhoCorasick, AhoCorasickKind, Input};
 use foldhash::fast::RandomState;
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::shape::{Shape, ShapeRange};
+use galera_rca_node::layout::NODE_DIR_SUFFIX;
 
-use super::common_words::{enclosing_word, is_common_word, is_within_option_name};
+use super::common_words::{enclosing_word, is_common_word, is_kind_of_log, is_within_option_name};
 use super::dictionary::{Dictionary, is_inside_word};
 use super::pseudonym_map::PseudonymMap;
 use super::texts::SecretTexts;
@@ -126,6 +127,8 @@ pub(crate) struct SecretFinder {
     other_spellings: HashMap<Box<[u8]>, usize, RandomState>,
     /// The names of nodes that are common words, each with its index.
     common_node_names: Vec<(String, usize)>,
+    /// The names of nodes that other things have too, each with its index. They are not among `names`.
+    shared_node_names: Vec<(String, usize)>,
     pseudonyms: Vec<String>,
 }
 
@@ -156,6 +159,7 @@ impl SecretFinder {
                 .filter(is_common_node)
                 .map(|(value, name)| (value.to_owned(), name.index))
                 .collect(),
+            shared_node_names: map.shared_node_names().map(|(name, index)| (name.to_owned(), index)).collect(),
             id: NEXT_ID.fetch_add(1, Ordering::Relaxed),
             names,
             max_name_bytes: map.values().map(|(value, _)| value.len()).max().unwrap_or(0),
@@ -221,6 +225,26 @@ impl SecretFinder {
                 }
             }
         }
+        // `error.log` and `/etc/galera/` are no nodes.
+        spans.extend(self.find_shared_node_names(text, |_, before, after| {
+            !before.ends_with(b"/") && !before.ends_with(b".") && !matches!(after, [b'/', ..] | [b'.', b'a'..=b'z', ..])
+        }));
+        spans
+    }
+
+    /// Returns a replacement for each whole word that is the shared name of a node, if `is_node` accepts that name with
+    /// the text before and after it.
+    fn find_shared_node_names(&self, text: &[u8], is_node: fn(&str, &[u8], &[u8]) -> bool) -> Vec<Replacement<'_>> {
+        let mut spans = Vec::new();
+        for (name, index) in &self.shared_node_names {
+            for range in memchr::memmem::find_iter(text, name).map(|start| start..start + name.len()) {
+                if enclosing_word(text, range.clone()) == range
+                    && is_node(name, &text[..range.start], &text[range.end..])
+                {
+                    spans.push(self.replace_name(range, *index));
+                }
+            }
+        }
         spans
     }
 
@@ -273,7 +297,8 @@ impl SecretFinder {
         is_match.then(|| self.other_spellings.get(&text[start..end]).copied().unwrap_or(name.index))
     }
 
-    /// Appends the known `texts`, the names that follow a secret and a dot, and the values that were cut off.
+    /// Appends the known `texts`, the names that follow a secret and a dot, the files of nodes with shared names, and the
+    /// values that were cut off.
     fn match_other_values<'a>(&'a self, text: &[u8], texts: &SecretTexts, spans: &mut Vec<Replacement<'a>>) {
         for span in texts.find(text) {
             spans.push(span);
@@ -281,6 +306,9 @@ impl SecretFinder {
         for index in 0..spans.len() {
             spans.extend(self.match_qualified_name(text, spans[index].end));
         }
+        spans.extend(self.find_shared_node_names(text, |name, _, after| {
+            after.starts_with(NODE_DIR_SUFFIX.as_bytes()) || (starts_with_extension(after) && !is_kind_of_log(name))
+        }));
 
         let line_end = (text.len() >= MIN_CUT_LINE_BYTES).then_some(text.len());
         let ellipses =
@@ -367,9 +395,8 @@ fn is_used_as_name(text: &[u8], start: usize, end: usize, kind: NameKind) -> boo
     if text[start..end].iter().all(u8::is_ascii_digit) {
         return end - start == text.len() && kind == NameKind::Node;
     }
-    let names_file = [".err", ".log", ".node", ".txt"].iter().any(|suffix| text[end..].starts_with(suffix.as_bytes()));
     match &text[..start] {
-        [] | [.., b'/' | b' '] if kind == NameKind::Node && names_file => true,
+        [] | [.., b'/' | b' '] if kind == NameKind::Node && starts_with_extension(&text[end..]) => true,
         // The server prints only the names of machines in parentheses, and `pool(s)` has none.
         [before @ .., b'('] if kind > NameKind::Host || before.last().is_some_and(u8::is_ascii_alphanumeric) => false,
         // If a setting takes a name, its position has shown that. The others take keywords: `--role 'donor'`.
@@ -377,6 +404,11 @@ fn is_used_as_name(text: &[u8], start: usize, end: usize, kind: NameKind) -> boo
         before if kind == NameKind::User && before.ends_with(b"SST account ") => true,
         _ => is_marked_as_name(text, start, end, kind.context_labels()),
     }
+}
+
+/// Returns whether `text` starts with the extension of a file or directory that may be named after its node.
+pub(super) fn starts_with_extension(text: &[u8]) -> bool {
+    [".err", ".log", NODE_DIR_SUFFIX, ".txt"].iter().any(|extension| text.starts_with(extension.as_bytes()))
 }
 
 /// Returns whether `text` ends with `NAME=` or `--NAME `.

@@ -11,7 +11,7 @@ use galera_rca_model::log::Log;
 use galera_rca_node::layout::{NODE_DIR_SUFFIX, is_generic_path};
 
 use super::Redactor;
-use super::common_words::{is_generic_name, is_kind_of_log};
+use super::common_words::is_generic_name;
 
 impl Redactor {
     /// Collects the node names, addresses and cluster names known from `logs`, and the sensitive values in their
@@ -56,12 +56,11 @@ impl Redactor {
     }
 
     fn add_names(&mut self, log: &Log) {
-        let name = log.identity.own_name().or(log.assigned_name.as_deref()).unwrap_or(&log.stem);
-        if !is_kind_of_log(name) || log.identity.own_name().is_some() {
-            self.add(NameKind::Node, name.as_bytes());
-        }
-        for name in [&log.assigned_name, &log.label].into_iter().flatten() {
-            self.add(NameKind::Node, name.as_bytes());
+        // The name of a file such as `syslog` or `stdin` stands for no node if that is called something else.
+        let stem = Some(&*log.stem).filter(|stem| log.name().starts_with(stem) || !is_generic_name(stem));
+        let name = log.identity.own_name().or(log.assigned_name.as_deref()).or(stem);
+        for name in [name, log.assigned_name.as_deref(), log.label.as_deref()].into_iter().flatten() {
+            self.add_node(name);
         }
         for fact in log.identity.own_names().chain(log.identity.names.iter().map(|(_, fact)| fact)) {
             self.add(NameKind::Node, fact.value.as_bytes());

@@ -40,14 +40,14 @@ use std::collections::{BTreeSet, HashMap};
 use std::io;
 use std::sync::OnceLock;
 
-use common_words::is_generic_name;
+use common_words::{is_generic_name, is_shared_node_name};
 use finder::{MAX_NAME_BYTES, Replacement, SecretFinder, apply_replacements};
 use foldhash::fast::RandomState;
 use galera_rca_document::printable::printable_cow;
 use galera_rca_log::format::json_strings::{FieldRole, JsonStringValue, find_strings, rewrite};
 use galera_rca_log::format::spans::{EnvelopeSpans, envelope_spans, starts_with_envelope};
 use galera_rca_log::parse::sensitive::NameKind;
-use galera_rca_log::parse::sensitive::allowlist::is_allowlisted;
+use galera_rca_log::parse::sensitive::allowlist::{is_allowlisted, is_placeholder};
 use galera_rca_log::parse::sensitive::{SensitiveSpan, SpanKind, heuristics};
 use galera_rca_model::identity::id;
 use galera_rca_report::ticket::ReplacementCount;
@@ -139,6 +139,7 @@ impl Redactor {
         self.end_log();
         self.learn_from_pod_events(line);
         self.wording.learn_removed_numbers(line);
+        self.map.shared_node_names().for_each(|(name, _)| self.wording.learn_uses_as_word(line, name));
     }
 
     /// Like [`Self::learn_from_text`], but for raw bytes that need not be UTF-8.
@@ -271,9 +272,7 @@ impl Redactor {
         let placeholder = || Cow::Owned(SecretTextKind::Value.placeholder(inner).into_bytes());
         // What is nested too deeply to be examined is replaced as a whole.
         let inner = match find_strings(inner) {
-            None if FieldRole::of_envelope(envelope) == FieldRole::Position && is_position(inner) => {
-                Cow::Borrowed(inner)
-            }
+            None if is_position_field(envelope, inner) => Cow::Borrowed(inner),
             Some(_) if depth == 0 => placeholder(),
             Some(strings) => self.redact_strings(inner, &strings, statement, depth),
             None if envelope_len > 0 && starts_with_envelope(inner) => placeholder(),
@@ -357,12 +356,15 @@ impl Redactor {
     fn redact_own_text(&self, text: &str, origin: TextOrigin) -> String {
         let text = text.as_bytes();
         let mut spans = self.finder().find(text, &self.texts);
-        spans.extend(self.finder().find_common_node_names(text));
         let candidates = with_plan(text, |planned| {
             self.add_parts(text, planned.spans, origin, &mut spans);
             planned.candidates()
         });
         spans.retain(|span| !own_text::is_own_wording(text, span.start..span.end));
+        spans.extend(self.finder().find_common_node_names(text).into_iter().filter(|span| {
+            let range = span.start..span.end;
+            !self.wording.is_quoted_word(text, &range) && !own_text::is_own_wording_and_no_node(text, range)
+        }));
         self.add_unknown_text(text, &candidates, origin, &mut spans);
         command_text::mark_placeholders(text, origin, &mut spans);
         String::from_utf8_lossy(&replaced(text, spans)).into_owned()
@@ -399,7 +401,8 @@ impl Redactor {
         let SensitiveSpan { start, end, kind: part } = span;
         let value = &line[start..end];
         let replace_text = |kind: SecretTextKind| {
-            let should_replace = origin == TextOrigin::Log && !is_allowlisted(String::from_utf8_lossy(value).trim());
+            let is_harmless = if kind == SecretTextKind::Password { is_placeholder } else { is_allowlisted };
+            let should_replace = origin == TextOrigin::Log && !is_harmless(String::from_utf8_lossy(value).trim());
             should_replace.then(|| Replacement { start, end, text: kind.placeholder(value).into() })
         };
         match part {
@@ -437,6 +440,11 @@ impl Redactor {
         let name = printable_cow(name.as_bytes());
         let (kind, name) = normalize_host(kind, &name);
         self.map.name_in(kind, name).map_or(name, |(index, _)| self.finder().pseudonym(index)).to_owned()
+    }
+
+    /// Redacts a text that is all the name of a node or of its host.
+    pub fn redact_machine(&self, name: &str) -> String {
+        if is_shared_node_name(name) { self.redact_name(NameKind::Node, name) } else { self.redact(name) }
     }
 
     fn finder(&self) -> &SecretFinder {
@@ -531,6 +539,11 @@ fn is_name(string: &JsonStringValue) -> bool {
 /// for the continuation of an SQL statement.
 fn is_position_string(string: &JsonStringValue) -> bool {
     string.role() == FieldRole::Position && is_position(&string.text)
+}
+
+/// Like [`is_position_string`], for the `value` after the name of a field in an exported journal.
+fn is_position_field(envelope: &[u8], value: &[u8]) -> bool {
+    FieldRole::of_envelope(envelope) == FieldRole::Position && is_position(value)
 }
 
 /// Returns whether `text` has the syntax of a time, a number, a cursor of the journal or the name of a stream.

@@ -13,6 +13,9 @@ use galera_rca_rules::tables::advice_sources;
 use galera_rca_rules::tables::compare_rules;
 use memchr::memmem;
 
+use super::dictionary::is_inside_word;
+use super::finder::starts_with_extension;
+
 /// The number of neighboring words that must also agree.
 const CONTEXT_WORDS: usize = 2;
 
@@ -40,7 +43,24 @@ static OWN_TEXT: LazyLock<String> = LazyLock::new(|| {
 
 /// Returns whether the bytes `range` of `text`, which this program wrote, are its own and not from an input.
 pub(super) fn is_own_wording(text: &[u8], range: Range<usize>) -> bool {
+    has_own_context(text, range, |_| true)
+}
+
+/// Like [`is_own_wording`], for the name of a node. Neighbors prove nothing if a sentence also has a node between them.
+pub(super) fn is_own_wording_and_no_node(text: &[u8], range: Range<usize>) -> bool {
+    has_own_context(text, range.clone(), |context| {
+        let with_node = [&text[context.start..range.start], b"{node}", &text[range.end..context.end]].concat();
+        !is_in_own_text(with_node.to_ascii_lowercase())
+    })
+}
+
+/// Returns whether our own text has the bytes `range` with their neighbors, in a context that `is_distinctive` accepts.
+fn has_own_context(text: &[u8], range: Range<usize>, is_distinctive: impl Fn(Range<usize>) -> bool) -> bool {
     let is_own = |range: Range<usize>| is_in_own_text(text[range].to_ascii_lowercase());
+    // A text that is only the path of a file comes from the input, even if a rule mentions a file of that name.
+    if starts_with_extension(&text[range.end..]) && !text.contains(&b' ') {
+        return false;
+    }
     // Nearly all names contain a digit, which saves loading the rules.
     if text[range.clone()].iter().any(u8::is_ascii_digit) || !is_own(range.clone()) {
         return false;
@@ -60,13 +80,16 @@ pub(super) fn is_own_wording(text: &[u8], range: Range<usize>) -> bool {
     context_words > 0
         && (0..=context_words).any(|words_before| {
             match (before.get(words_before), after.get(context_words - words_before)) {
-                (Some(before), Some(after)) => is_own(range.start - before..range.end + after),
+                (Some(before), Some(after)) => {
+                    let context = range.start - before..range.end + after;
+                    is_own(context.clone()) && is_distinctive(context)
+                }
                 _ => false,
             }
         })
 }
 
-/// Returns whether [`OWN_TEXT`] contains `phrase`, which must be in lower case.
+/// Returns whether [`OWN_TEXT`] contains `phrase` as whole words. It must be in lower case.
 fn is_in_own_text(phrase: Vec<u8>) -> bool {
     thread_local! {
         // A report has the same name thousands of times, and each search reads the text of all rules.
@@ -77,7 +100,13 @@ fn is_in_own_text(phrase: Vec<u8>) -> bool {
         if results.len() >= MAX_REMEMBERED_PHRASES {
             results.clear();
         }
-        *results.entry(phrase).or_insert_with_key(|phrase| memmem::find(OWN_TEXT.as_bytes(), phrase).is_some())
+        *results.entry(phrase).or_insert_with_key(|phrase| {
+            let text = OWN_TEXT.as_bytes();
+            memmem::find_iter(text, phrase).any(|start| {
+                (!is_inside_word(text, start) || text[..start].ends_with(br"\n"))
+                    && !is_inside_word(text, start + phrase.len())
+            })
+        })
     })
 }
 

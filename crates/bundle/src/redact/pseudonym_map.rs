@@ -1,7 +1,7 @@
 //! Stores the sensitive names found in the inputs, and assigns a pseudonym to each.
 
 use core::net::{IpAddr, Ipv6Addr};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use foldhash::fast::RandomState;
 use galera_rca_log::parse::sensitive::allowlist::{is_allowlisted, is_vendor_domain, lowercase};
@@ -9,8 +9,10 @@ use galera_rca_log::parse::sensitive::heuristics::{is_ip_address, is_uuid};
 use galera_rca_log::parse::sensitive::{AddressClass, NameKind};
 use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::identity::id;
+use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_report::ticket::ReplacementCount;
 
+use super::common_words::is_shared_node_name;
 use super::numbering::{assign, numbers_in};
 
 /// A sensitive name, such as that of a host or table, which gets one pseudonym.
@@ -37,6 +39,8 @@ pub(crate) struct PseudonymMap {
     by_value: HashMap<String, usize, RandomState>,
     /// The index of each name that differs only in case from one in `by_value`, such as the table `orders` from `Orders`.
     other_spellings: HashMap<String, usize, RandomState>,
+    /// The index of each node whose name other things have too, such as `primary`. These names are not in `by_value`.
+    shared_node_names: BTreeMap<String, usize>,
     /// Pairs of the index of an IP address and the index of a node that had it.
     node_addresses: BTreeSet<(usize, usize)>,
     /// The real names that look like pseudonyms, and are therefore not replaced.
@@ -55,7 +59,22 @@ pub(crate) struct PseudonymMap {
 impl PseudonymMap {
     /// Returns whether `value` is already known, with `kind` or a kind that takes precedence over it.
     pub(crate) fn contains(&self, kind: NameKind, value: &str) -> bool {
-        self.index_of(value).is_some_and(|index| self.kind(index) <= kind && !self.differs_in_case(index, kind, value))
+        let is_known = |index| self.kind(index) <= kind && !self.differs_in_case(index, kind, value);
+        self.shared_index(kind, value).is_some() || self.index_of(value).is_some_and(is_known)
+    }
+
+    /// Returns the index of the node with the shared name `value`, if a name of this `kind` can stand for a node.
+    fn shared_index(&self, kind: NameKind, value: &str) -> Option<usize> {
+        self.shared_node_names.get(value).copied().filter(|_| matches!(kind, NameKind::Node | NameKind::Host))
+    }
+
+    fn index_as(&self, kind: NameKind, value: &str) -> Option<usize> {
+        self.shared_index(kind, value).or_else(|| self.index_of(value))
+    }
+
+    /// Returns the names of nodes that [`Self::values`] lacks, because other things have them too.
+    pub(crate) fn shared_node_names(&self) -> impl Iterator<Item = (&str, usize)> {
+        self.shared_node_names.iter().map(|(name, index)| (name.as_str(), *index))
     }
 
     /// Returns whether `value` is another spelling of the name at `index`, and case matters for one of the two.
@@ -74,7 +93,7 @@ impl PseudonymMap {
     /// Records that a known address belongs to a known node, whose number it then gets.
     pub(crate) fn add_node_address(&mut self, address: &str, node: &str) {
         let address = self.index_of(address).filter(|index| self.kind(*index) == NameKind::Address);
-        self.node_addresses.extend(address.zip(self.index_of(node)));
+        self.node_addresses.extend(address.zip(self.index_as(NameKind::Node, node)));
     }
 
     /// Iterates over the known IP addresses, in the order of their discovery.
@@ -93,6 +112,16 @@ impl PseudonymMap {
 
     /// Records a name, unless it is not sensitive or already looks like a pseudonym.
     pub(crate) fn add(&mut self, kind: NameKind, value: &str) {
+        let bare = strip_punctuation(kind, value);
+        if self.shared_index(kind, bare).is_some() {
+            return;
+        }
+        if kind == NameKind::Node && is_shared_node_name(bare) {
+            self.shared_node_names.insert(bare.to_owned(), self.names.len());
+            self.names.push(SecretName { kind, value: bare.to_owned() });
+            return;
+        }
+
         let Some((kind, value)) = normalize_secret(kind, value) else { return };
         if let Some(pseudonym) = NameKind::parse_pseudonym(value) {
             self.reserved.insert(pseudonym);
@@ -130,10 +159,15 @@ impl PseudonymMap {
 
     /// Records `alias` as another name for `node`, with the same pseudonym, unless the alias is already known.
     pub(crate) fn add_alias(&mut self, alias: &str, node: &str) {
-        let alias = normalize_secret(NameKind::Node, alias)
-            .filter(|(kind, alias)| *kind == NameKind::Node && NameKind::parse_pseudonym(alias).is_none());
-        if let Some(((_, alias), index)) = alias.zip(self.index_of(node))
-            && self.index_of(alias).is_none()
+        let Some(index) = self.index_as(NameKind::Node, node) else { return };
+        if is_shared_node_name(alias) {
+            if !self.shared_node_names.contains_key(alias) {
+                self.shared_node_names.insert(alias.to_owned(), index);
+                self.aliases.push((index, alias.to_owned()));
+            }
+        } else if let Some((NameKind::Node, alias)) = normalize_secret(NameKind::Node, alias)
+            && NameKind::parse_pseudonym(alias).is_none()
+            && self.index_as(NameKind::Node, alias).is_none()
         {
             self.by_value.insert(alias.to_lowercase(), index);
             self.aliases.push((index, alias.to_owned()));
@@ -144,9 +178,8 @@ impl PseudonymMap {
     pub(crate) fn pseudonyms(&self) -> Vec<String> {
         let is_machine = |kind| matches!(kind, NameKind::Node | NameKind::Host);
         let mut numbers = vec![BTreeSet::new(); self.names.len()];
-        for (value, name) in
-            self.values().chain(self.other_spellings()).filter(|(_, name)| is_machine(self.kind(*name)))
-        {
+        let values = self.values().chain(self.other_spellings()).chain(self.shared_node_names());
+        for (value, name) in values.filter(|(_, name)| is_machine(self.kind(*name))) {
             numbers[name].extend(numbers_in(value));
         }
         let mut pseudonyms =
@@ -215,9 +248,10 @@ impl PseudonymMap {
             if let Some(position) = self.aliases.iter().position(|(_, alias)| alias.to_lowercase() == key) {
                 self.aliases.remove(position);
                 self.by_value.remove(&key);
+                self.shared_node_names.remove(value);
             }
             self.add(kind, value);
-            if let Some(index) = self.index_of(value) {
+            if let Some(index) = self.index_as(kind, value) {
                 self.previous_pseudonyms.entry(index).or_insert_with(|| pseudonym.clone());
             }
         }
@@ -241,8 +275,8 @@ impl PseudonymMap {
     /// Returns the index of the name in a span of this `kind`, and the part of `span_text` that is the name.
     pub(crate) fn name_in<'a>(&self, kind: NameKind, span_text: &'a str) -> Option<(usize, &'a str)> {
         let value = strip_punctuation(kind, span_text);
-        // The allowlist is not searched again, because a value in it never becomes known.
-        let index = self.index_of(value)?;
+        // The allowlist is not searched again, because a value in it is known only as the shared name of a node.
+        let index = self.index_as(kind, value)?;
         sensitive_kind(kind, value).map(|_| (index, value))
     }
 
@@ -307,6 +341,7 @@ fn sensitive_kind(kind: NameKind, value: &str) -> Option<NameKind> {
         NameKind::Host | NameKind::Node if is_uuid(value) => None,
         // Without its log, an arbitrator is recognized only by this name.
         NameKind::Host | NameKind::Node | NameKind::CertSubject if value == arbitrator::DEFAULT_NAME => None,
+        NameKind::Host | NameKind::Node if value == UNNAMED_NODE => None,
         NameKind::Host if is_vendor_domain(value) => None,
         NameKind::Host if value.bytes().all(|byte| byte.is_ascii_digit()) => None,
         _ => Some(kind),

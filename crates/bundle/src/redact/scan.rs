@@ -9,7 +9,8 @@ use galera_rca_log::parse::sensitive::{
 use super::line_plan::with_plan;
 use super::wording::Candidate;
 use super::{
-    MAX_NESTING_DEPTH, OpenStatement, is_name, is_position_string, sensitive_envelope_spans, text_before_strings,
+    MAX_NESTING_DEPTH, OpenStatement, is_name, is_position_field, is_position_string, sensitive_envelope_spans,
+    text_before_strings,
 };
 
 /// Limits the work for a line with thousands of names.
@@ -68,7 +69,9 @@ impl FoundSecrets {
             self.scan_patterns(envelope);
         }
         let Some(strings) = find_strings(inner).filter(|_| depth > 0) else {
-            self.scan_server_line(inner, state);
+            if !is_position_field(envelope, inner) {
+                self.scan_server_line(inner, state);
+            }
             return state.statement.note_wrapping(envelope_len > 0 || depth < MAX_NESTING_DEPTH);
         };
         self.scan_patterns(text_before_strings(inner, &strings));

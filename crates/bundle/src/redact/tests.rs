@@ -7,6 +7,67 @@ fn redact_lines(lines: &[&str]) -> Vec<String> {
 }
 
 #[test]
+fn word_is_replaced_in_a_sentence_only_where_it_is_the_node() {
+    for (name, sentence, expected) in [
+        ("d", "3. Start d. Do not bootstrap.", "3. Start node-1. Do not bootstrap."),
+        ("galera", "galera does not start.", "node-1 does not start."),
+        (
+            "galera",
+            "On galera, load /usr/lib/galera/libgalera_smm.so.",
+            "On node-1, load /usr/lib/galera/libgalera_smm.so.",
+        ),
+        (
+            "primary",
+            "No primary component was found at startup (primary)",
+            "No primary component was found at startup (node-1)",
+        ),
+        ("error", "error: see error.log for 'System error: 98'", "node-1: see error.log for 'System error: 98'"),
+        ("prepare", "./prepare.log", "./node-1.log"),
+    ] {
+        let mut redactor = Redactor::new(false);
+        redactor.add_node(name);
+        redactor.learn_from_single_line(b"listen: bind: Address already in use: System error: 98");
+        assert_eq!(redactor.redact_value(serde_json::json!({ "title": sentence }))["title"], expected);
+    }
+}
+
+#[test]
+fn shared_name_of_a_node_keeps_its_pseudonym_in_a_later_run() {
+    let line = "Member 0.0 (primary) synced with group, key 'PRIMARY', status: primary";
+    let mut later = Redactor::new(false);
+    later.learn_from_text(&format!("Member 1.0 (galera) synced with group.\n{line}"));
+    later.reuse_pseudonyms(&[("node-7".to_owned(), "primary".to_owned())]).expect("no ambiguity");
+    assert_eq!(later.redact(line), line.replace("(primary)", "(node-7)"));
+}
+
+#[test]
+fn error_text_continues_in_each_message_that_quotes_one() {
+    const PREFIX: &str = "2026-11-24 19:32:00 9 [Note] ";
+    for (start, end) in [
+        (
+            "WSREP: Member 1(db2) initiates vote on 6015bf38-0952-11f2-99f5-e3bad00abf78:7,d4c1a1b2c3d4e5f6:  ",
+            ", Error_code: 1644;",
+        ),
+        ("Slave SQL: Could not execute Update_rows_v1 event on table app.t; ", ", Error_code: 1644;"),
+        ("Slave SQL: Error '", "' on query. Default database: ''. Query: 'DO 1', Error_code: 1644"),
+        ("Event Scheduler: [root@localhost][app.audit] ", ""),
+    ] {
+        for first_line in ["", "joiner", "joiner  ", "Unknown column `joiner"] {
+            let (mut redactor, log) = (Redactor::new(false), format!("{PREFIX}{start}{first_line}\ndonor joiner{end}"));
+            redactor.learn_from_text(&log);
+            assert!(!redactor.redact(&log).contains("joiner"), "{}", redactor.redact(&log));
+        }
+    }
+}
+
+#[test]
+fn password_is_replaced_even_if_it_is_a_name_of_every_server() {
+    let (mut redactor, line) = (Redactor::new(false), "mariadb --password=mariadb --user=root");
+    redactor.learn_from_text(line);
+    assert_eq!(redactor.redact(line), "mariadb --password=<secret> --user=root");
+}
+
+#[test]
 fn a_pseudonym_never_has_the_number_of_another_node() {
     for (names, expected) in [
         (&["node3", "node1", "node2"][..], &["node-3", "node-1", "node-2"][..]),

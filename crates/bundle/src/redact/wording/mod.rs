@@ -11,6 +11,7 @@ use std::collections::HashSet;
 use std::ops::Range;
 
 pub(super) use candidates::{Candidate, find_candidates};
+use galera_rca_log::parse::sensitive::SensitiveSpan;
 use galera_rca_log::parse::sensitive::allowlist::is_allowlisted;
 use numbers::long_numbers;
 
@@ -33,6 +34,12 @@ const MAX_KEPT_WORDS: usize = 100_000;
 /// The number of bytes before a number that show a sentence to quote its line.
 const QUOTED_CONTEXT_BYTES: usize = 3;
 
+/// The number of bytes on one side of a word that show the same.
+const NEIGHBOR_BYTES: usize = 12;
+
+/// Limits the work for a line that repeats a word thousands of times.
+const MAX_USES_IN_LINE: usize = 16;
+
 /// What the inputs add to the built-in wording.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LearnedWording {
@@ -40,6 +47,8 @@ pub(super) struct LearnedWording {
     kept_words: HashSet<Vec<u8>>,
     /// The numbers that are replaced in the lines that the analysis has retained, each with the bytes before it.
     removed_numbers: HashSet<Vec<u8>>,
+    /// The places at which those lines have the shared name of a node as a word of the server, each with its context.
+    quoted_words: HashSet<Vec<u8>>,
 }
 
 impl LearnedWording {
@@ -62,6 +71,28 @@ impl LearnedWording {
             }
         }
     }
+
+    /// Remembers where `line` has the `name` of a node although it does not mean that node, as in `System error: 98`.
+    pub(super) fn learn_uses_as_word(&mut self, line: &[u8], name: &str) {
+        for range in memchr::memmem::find_iter(line, name).map(|start| start..start + name.len()).take(MAX_USES_IN_LINE)
+        {
+            let is_name = |span: &SensitiveSpan| span.start <= range.start && range.end <= span.end;
+            if !with_plan(line, |planned| planned.spans.iter().any(is_name)) {
+                self.quoted_words.extend(with_neighbors(line, &range).map(<[u8]>::to_vec));
+            }
+        }
+    }
+
+    /// Returns whether a sentence has the word at `range` because it quotes a line.
+    pub(super) fn is_quoted_word(&self, text: &[u8], range: &Range<usize>) -> bool {
+        with_neighbors(text, range).any(|context| self.quoted_words.contains(context))
+    }
+}
+
+/// Returns a word with the text before it, and with the text after it. A quotation can begin or end with that word.
+fn with_neighbors<'a>(text: &'a [u8], word: &Range<usize>) -> impl Iterator<Item = &'a [u8]> {
+    let with_previous = word.start.checked_sub(NEIGHBOR_BYTES).map(|start| &text[start..word.end]);
+    with_previous.into_iter().chain(text.get(word.start..word.end + NEIGHBOR_BYTES))
 }
 
 fn with_context<'a>(text: &'a [u8], number: &Range<usize>) -> &'a [u8] {
