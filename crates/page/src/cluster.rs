@@ -1,6 +1,7 @@
 //! One analyzed cluster in the browser page: renders its report for display or download, and gives access to its log
 //! lines.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -30,13 +31,21 @@ pub(crate) struct AnalyzedCluster {
     /// Line readers, in the same order as the logs in `inputs`.
     logs: Vec<IndexedLineReader>,
     decode_options: DecodeOptions,
+    /// Redaction reads all logs again, so the downloads share its result.
+    redacted: OnceCell<(Ticket, Redactor)>,
 }
 
 impl AnalyzedCluster {
     /// Analyzes `inputs` with the rules in `table`.
     pub(crate) fn new(inputs: ScannedInputs, table: &RuleTable, decode_options: DecodeOptions) -> Self {
         let logs = inputs.logs.iter().cloned().map(IndexedLineReader::new).collect();
-        Self { document: inputs.document(table, inputs.host_env()), logs, inputs, decode_options }
+        Self {
+            document: inputs.document(table, inputs.host_env()),
+            logs,
+            inputs,
+            decode_options,
+            redacted: OnceCell::new(),
+        }
     }
 
     /// Returns the lines of the log at `index`. Fails if there is no such log.
@@ -81,21 +90,31 @@ impl AnalyzedCluster {
     /// Renders the report in the format that the extension of `name` selects. Fails if the format is unknown, or if a
     /// redacted report would still contain a secret.
     pub(crate) fn report(&self, name: &Path, redact: bool) -> Result<String> {
+        let format = ReportFormat::from_path(name)?;
+        if !redact {
+            return Ok(String::from_utf8(format.render(&self.ticket())?)?);
+        }
+
+        let (ticket, redactor) = self.redacted_ticket()?;
+        let text = String::from_utf8(format.render(ticket)?)?;
+        let leaks = redactor.find_leaks(&text).join(", ");
+        if leaks.is_empty() { Ok(text) } else { Err(PageError::RedactionLeak { leaks }) }
+    }
+
+    fn ticket(&self) -> Ticket {
         let files = gather::file_names(&self.document).into_iter().filter_map(gather::describe_file).collect();
-        let mut ticket = gather::ticket(self.document.clone(), &self.inputs, files, self.excerpts());
-        let mut redactor = redact.then(|| self.build_redactor(&ticket));
-        if let Some(redactor) = &mut redactor {
-            redactor.check_capacity()?;
-            ticket = gather::redact_ticket(ticket, redactor)?;
+        gather::ticket(self.document.clone(), &self.inputs, files, self.excerpts())
+    }
+
+    fn redacted_ticket(&self) -> Result<&(Ticket, Redactor)> {
+        if let Some(redacted) = self.redacted.get() {
+            return Ok(redacted);
         }
-        let text = String::from_utf8(ReportFormat::from_path(name)?.render(&ticket)?)?;
-        if let Some(redactor) = redactor {
-            let leaks = redactor.find_leaks(&text).join(", ");
-            if !leaks.is_empty() {
-                return Err(PageError::RedactionLeak { leaks });
-            }
-        }
-        Ok(text)
+        let ticket = self.ticket();
+        let mut redactor = self.build_redactor(&ticket);
+        redactor.check_capacity()?;
+        let ticket = gather::redact_ticket(ticket, &mut redactor)?;
+        Ok(self.redacted.get_or_init(|| (ticket, redactor)))
     }
 
     /// Returns the log index and row of line number `line` of the file `input`, as JSON. Several servers may share a

@@ -10,6 +10,7 @@ use std::thread;
 
 use serde_json::{Value, json};
 
+use super::node_names::search_for_nodes;
 use crate::support::incidents::{are_incidents_named, is_input_selected, selected_incidents};
 use crate::support::{Sandbox, read_sample, repo_root, run_command};
 
@@ -250,8 +251,8 @@ impl Recording {
         Self { name, directory, arguments }
     }
 
-    /// Returns the outlines of the original and of its bundle.
-    fn outlines(&self) -> [Value; 2] {
+    /// Returns the outlines of the original and of its bundle, and a place at which the bundle has the name of a node.
+    fn examine(&self) -> ([Value; 2], Option<String>) {
         let sandbox = Sandbox::new();
         let bundle = sandbox.path("t.tar").display().to_string();
         let run = |command: &[&str], inputs: &[String]| {
@@ -260,14 +261,17 @@ impl Recording {
         };
         let ran = run(&["report", "--bundle", &bundle], &self.arguments);
         assert!(Path::new(&bundle).exists(), "{}: {}", self.name, ran.stderr);
-        [&self.arguments[..], &[bundle]].map(|inputs| {
+        let files = unpack(Path::new(&bundle));
+        let documents = [&self.arguments[..], &[bundle]].map(|inputs| {
             // Each cluster has a document of its own.
             let output = run(&["analyze", "--json"], inputs);
             let documents = serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>();
-            let outlines = Vec::from_iter(documents.map(|document| outline(&document.expect("a JSON document"))));
-            assert!(!outlines.is_empty(), "{}: {}", self.name, output.stderr);
-            Value::from(outlines)
-        })
+            let documents = Vec::from_iter(documents.map(|document| document.expect("a JSON document")));
+            assert!(!documents.is_empty(), "{}: {}", self.name, output.stderr);
+            documents
+        });
+        let name = documents[0].iter().find_map(|document| search_for_nodes(document, &files).err());
+        (documents.map(|documents| documents.iter().map(outline).collect()), name)
     }
 }
 
@@ -325,7 +329,8 @@ fn long_running_bundle_of_each_test_incident_has_the_same_diagnosis() {
     assert_same_diagnoses("tests", |_| true);
 }
 
-/// Compares the recordings below `directory` whose names `is_selected` accepts with their bundles.
+/// Compares the recordings below `directory` whose names `is_selected` accepts with their bundles, and
+/// searches those for the names of the nodes.
 fn assert_same_diagnoses(directory: &str, is_selected: impl Fn(&str) -> bool) {
     let mut recordings = Vec::new();
     find_recordings(&repo_root().join(directory), &mut recordings);
@@ -341,7 +346,8 @@ fn assert_same_diagnoses(directory: &str, is_selected: impl Fn(&str) -> bool) {
         for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
             scope.spawn(|| {
                 while let Some(recording) = take_next() {
-                    let ([original, bundle], name) = (recording.outlines(), &recording.name);
+                    let (([original, bundle], leak), name) = (recording.examine(), &recording.name);
+                    wrong.lock().expect("no panic").extend(leak.map(|place| format!("{name} keeps a name: {place}")));
                     let is_exception = EXCEPTIONS.iter().any(|(exception, _)| exception == name);
                     let message = match (original == bundle, is_exception) {
                         (false, false) => format!("{name}: {original}, but the bundle has {bundle}"),

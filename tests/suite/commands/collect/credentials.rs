@@ -1,6 +1,6 @@
 //! Plants credentials in statements, commands and options, and searches all outputs without redaction for them.
 
-use std::fs;
+use std::{fs, thread};
 
 use serde_json::json;
 
@@ -15,7 +15,7 @@ use crate::support::seeded::SeededChoices;
 use crate::support::{Sandbox, read_sample};
 
 /// Each space outside the literals may become a line break.
-const STATEMENTS: [&str; 13] = [
+const STATEMENTS: [&str; 15] = [
     "CREATE USER app IDENTIFIED BY '§'",
     "ALTER USER 'app'@'%' IDENTIFIED VIA ed25519 USING PASSWORD('§') OR pam USING '§'",
     "GRANT ALL ON *.* TO app IDENTIFIED BY \"§\"",
@@ -24,6 +24,8 @@ const STATEMENTS: [&str; 13] = [
     "ALTER SERVER s OPTIONS (PASSWORD 'it''s§')",
     "CHANGE MASTER TO MASTER_HOST='h', MASTER_PASSWORD = '§'",
     "INSERT INTO t VALUES (1, AES_ENCRYPT(a, '§'))",
+    "DO @k := '§', AES_ENCRYPT (a, @k)",
+    "CREATE TABLE t (a INT) COMMENT '§' CONNECTION = 'remote'",
     "UPDATE t SET a = DECODE(b, '§')",
     "CREATE TABLE t (a INT) CONNECTION='mysql://u:§@remote.invalid/d/t'",
     "CREATE TABLE t (a INT) COMMENT='wrapper\t\"mysql\",password\t\"§\"'",
@@ -95,30 +97,38 @@ fn plain_outputs(sandbox: &Sandbox) -> Vec<(String, String)> {
     outputs
 }
 
+fn assert_no_credential(seed: u64) {
+    let (sandbox, mut choices) = (fake_hosts("tls-untrusted-ca"), SeededChoices::new(seed));
+    let (log, options) = (log_with_credentials(&mut choices), plant(OPTIONS, &[Word, Number], &mut choices));
+    let own_options = fs::read_to_string(sandbox.path("db1/my.cnf")).expect("an option file");
+    sandbox.write("db1/my.cnf", own_options + &options);
+    sandbox.write("db1/it's $(touch pwned)/error.log", &log);
+    sandbox.write("db1/journal", wrap_log(&log, "journal iso"));
+    let given = wrap_log(&log, choices.pick(&["plain", "syslog", "journal json", "journal export", "docker"]));
+    sandbox.write("in/db1.node/error.log", &given);
+    sandbox.write("in/db1.node/etc/mysql/my.cnf", &options);
+
+    run_collect(&sandbox, "db1 --since 2026-11-01");
+    let archive = open_archive(&sandbox);
+    assert!(archive.file("db1", "error.log").contains("IDENTIFIED"), "seed {seed}");
+    let mut outputs = plain_outputs(&sandbox);
+    outputs.extend(archive.files().map(|(name, text)| (format!("archive {name}"), text.to_owned())));
+
+    let mut leaks = Vec::new();
+    for (name, text) in outputs {
+        leaks.extend(find_markers(&text).into_iter().take(5).map(|leak| format!("{name}: {leak}")));
+    }
+    assert!(leaks.is_empty(), "seed {seed}:\n{}", leaks.join("\n"));
+    assert_eq!(fs::read_to_string(sandbox.path("in/db1.node/error.log")).expect("the log"), given);
+}
+
 #[test]
 fn no_credential_reaches_an_output_or_the_archive() {
-    for seed in 0..u64::from(sampled_count(40)) {
-        let (sandbox, mut choices) = (fake_hosts("tls-untrusted-ca"), SeededChoices::new(seed));
-        let (log, options) = (log_with_credentials(&mut choices), plant(OPTIONS, &[Word, Number], &mut choices));
-        let own_options = fs::read_to_string(sandbox.path("db1/my.cnf")).expect("an option file");
-        sandbox.write("db1/my.cnf", own_options + &options);
-        sandbox.write("db1/it's $(touch pwned)/error.log", &log);
-        sandbox.write("db1/journal", wrap_log(&log, "journal iso"));
-        let given = wrap_log(&log, choices.pick(&["plain", "syslog", "journal json", "journal export", "docker"]));
-        sandbox.write("in/db1.node/error.log", &given);
-        sandbox.write("in/db1.node/etc/mysql/my.cnf", &options);
-
-        run_collect(&sandbox, "db1 --since 2026-11-01");
-        let archive = open_archive(&sandbox);
-        assert!(archive.file("db1", "error.log").contains("IDENTIFIED"), "seed {seed}");
-        let mut outputs = plain_outputs(&sandbox);
-        outputs.extend(archive.files().map(|(name, text)| (format!("archive {name}"), text.to_owned())));
-
-        let mut leaks = Vec::new();
-        for (name, text) in outputs {
-            leaks.extend(find_markers(&text).into_iter().take(5).map(|leak| format!("{name}: {leak}")));
+    // `collect` and `follow` mostly wait, so several seeds run at once.
+    const THREADS: usize = 4;
+    thread::scope(|scope| {
+        for first in 0..THREADS as u64 {
+            scope.spawn(move || (first..u64::from(sampled_count(40))).step_by(THREADS).for_each(assert_no_credential));
         }
-        assert!(leaks.is_empty(), "seed {seed}:\n{}", leaks.join("\n"));
-        assert_eq!(fs::read_to_string(sandbox.path("in/db1.node/error.log")).expect("the log"), given);
-    }
+    });
 }
