@@ -35,7 +35,7 @@ const MAX_KEPT_WORDS: usize = 100_000;
 const QUOTED_CONTEXT_BYTES: usize = 3;
 
 /// The number of bytes on one side of a word that show the same.
-const NEIGHBOR_BYTES: usize = 12;
+const NEIGHBOR_BYTES: usize = 7;
 
 /// Limits the work for a line that repeats a word thousands of times.
 const MAX_USES_IN_LINE: usize = 16;
