@@ -162,7 +162,12 @@ impl Gate<'_> {
     }
 
     fn judge(&self, scanned: &ScannedInputs, node: &NodeId) -> Vec<Objection> {
-        scanned.judge_restart(&self.scanner.table, &LocalHost, node)
+        let mut objections = scanned.judge_restart(&self.scanner.table, &LocalHost, node);
+        // The peers are asked for their UUIDs only if nothing else objects.
+        if objections.len() > 1 {
+            objections.retain(|objection| *objection != Doubt::NoSurvivingMember.into());
+        }
+        objections
     }
 }
 

@@ -32,6 +32,9 @@ const STATEMENT_LABELS: [&str; 6] = ["  SQL: ", "\tSQL: ", ", SQL: ", " query: "
 /// The start of the messages about an event (`sql/event_scheduler.cc`).
 const EVENT_MESSAGE: &str = "Event Scheduler: [";
 
+/// What precedes the errors with which a member begins a vote (`gcs/src/gcs_group.cpp`).
+const VOTE_MESSAGE: &str = " initiates vote on ";
+
 /// The record that follows each statement of a conflict.
 const CONFLICT_CONTINUATIONS: [&str; 2] = ["] WSREP: Victim thread:", "] WSREP: context: "];
 
@@ -89,7 +92,7 @@ impl StatementJoiner {
 fn join_messages(block: &mut Block, at_eof: bool) -> Option<usize> {
     // For these words, `regex` chooses a vectorized search, whereas `aho_corasick` would stop at two common letters.
     static SEARCHER: LazyLock<Option<Regex>> = LazyLock::new(|| {
-        let openings = OPENINGS.iter().chain(&STATEMENT_LABELS).chain([&EVENT_MESSAGE]);
+        let openings = OPENINGS.iter().chain(&STATEMENT_LABELS).chain([&EVENT_MESSAGE, &VOTE_MESSAGE]);
         Regex::new(&Vec::from_iter(openings.map(|opening| regex::escape(opening))).join("|")).ok()
     });
     let text = &block.text;
@@ -105,6 +108,8 @@ fn join_messages(block: &mut Block, at_eof: bool) -> Option<usize> {
             unterminated_statement_end(text, first_line, opening.end())
         } else if opening.as_bytes() == EVENT_MESSAGE.as_bytes() {
             event_error_end(text, first_line, opening.start())
+        } else if opening.as_bytes() == VOTE_MESSAGE.as_bytes() {
+            vote_error_end(text, first_line)
         } else if parse_line_prefix(line).is_some() && !Quotations::find(line).contains(opening.start() - start) {
             replication_error_end(text, first_line)
         } else {
@@ -219,6 +224,25 @@ fn event_error_end(text: &[u8], first_line: Range<usize>, opening: usize) -> Mes
     let mut nearby = lines_after(text, first_line.end).take_while(|line| line.start <= limit + 1);
     match nearby.find(|line| memmem::find(&text[line.clone()], EVENT_MESSAGE.as_bytes()).is_some()) {
         Some(next) if memmem::find(&text[next.clone()], b"[Note] ").is_some() => end.offset = next.start - 1,
+        Some(_) => {}
+        None => end.is_final = limit < text.len(),
+    }
+    end
+}
+
+/// Finds the end of `Member 0(db1) initiates vote on …:  Duplicate entry '…' for key 'name', Error_code: 1062;`.
+fn vote_error_end(text: &[u8], first_line: Range<usize>) -> MessageEnd {
+    let has = |line: &Range<usize>, words: &str| memmem::find(&text[line.clone()], words.as_bytes()).is_some();
+    let is_last =
+        |line: &Range<usize>| has(line, "Error_code: ") && text[line.clone()].trim_ascii_end().ends_with(b";");
+    let mut end = MessageEnd { offset: first_line.end, is_final: true };
+    if is_last(&first_line) || !has(&first_line, " '") {
+        return end;
+    }
+
+    let limit = server_limit(text, first_line.start);
+    match lines_after(text, first_line.end).take_while(|line| line.end <= limit).find(is_last) {
+        Some(last) if !has(&last, VOTE_MESSAGE) => end.offset = last.end,
         Some(_) => {}
         None => end.is_final = limit < text.len(),
     }

@@ -189,9 +189,10 @@ fn try_states(sst_method: &'static str, is_wanted: fn(&str) -> bool) -> Vec<Stri
     for &(name, script, excerpts) in STATES_WITHOUT_OWN_ROWS.iter().filter(|(name, ..)| is_wanted(name)) {
         for excerpt in excerpts {
             hosts.run(&format!("{script}; retry 120 has_status db1 wsrep_cluster_size 2; write db1"));
-            faults.extend(
-                hosts.try_rejoin(excerpt).err().map(|fault| format!("{name}, {sst_method}, {excerpt}: {fault}")),
-            );
+            let end = hosts.run("server_log db3 | tail -n 20");
+            if let Err(fault) = hosts.try_rejoin(excerpt) {
+                faults.push(format!("{name}, {sst_method}, {excerpt}: {fault}\n{end}"));
+            }
             hosts.run("configure db3; rejoin db3");
         }
     }

@@ -551,7 +551,7 @@ fn a_pending_automatic_restart_is_canceled_before_the_fix() {
     let [stop, edit, start] = &changes[..] else { panic!("{changes:#?}") };
     assert_eq!(stop, "db3: sudo timeout 60 systemctl stop mariadb");
     let guards = "grastate.dat && ! sudo journalctl -u mariadb -S '2026-12-26 10:53:06 UTC' | grep ': Started'";
-    assert!(start.ends_with(&format!("{guards} && sudo systemctl start mariadb && echo done )")), "{start}");
+    assert!(start.ends_with(&format!("{guards} && sudo systemctl start mariadb && echo done")), "{start}");
     assert!(edit.contains("'2c max_connections = 200'"), "{edit}");
 }
 

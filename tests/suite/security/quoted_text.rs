@@ -26,7 +26,7 @@ fn conflict(statement: &str) -> String {
 }
 
 /// Returns messages that quote `text`.
-fn quoting_messages(text: &str) -> [String; 6] {
+fn quoting_messages(text: &str) -> [String; 7] {
     let event = "Event Scheduler: [root@localhost][app.audit]";
     [
         conflict(&format!("INSERT INTO notes VALUES ('{text}')")),
@@ -37,6 +37,10 @@ fn quoting_messages(text: &str) -> [String; 6] {
             "{PREFIX}[Warning] Unsafe statement written to the binary log. Statement: UPDATE t SET a = '{text}' LIMIT 1\n"
         ),
         format!("{PREFIX}[ERROR] {event} {text}\n{PREFIX}[Note] {event} At line 1 in app.audit\n"),
+        format!(
+            "{PREFIX}[Note] WSREP: Member 1(node2) initiates vote on bb40b9ea-00d3-11f2-aef0-06bd49e4661c:5,c09e28153568091d:  \
+             Duplicate entry '{text}' for key 'name', Error_code: 1062;\n"
+        ),
     ]
 }
 

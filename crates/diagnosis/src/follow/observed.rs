@@ -385,12 +385,20 @@ impl<'a> Observer<'a> {
         match effect {
             _ if is_down => Impact::ClusterDown,
             _ if is_split => Impact::SplitBrain,
-            Some(Effect::DataAtRisk) => Impact::DataAtRisk,
+            Some(Effect::DataAtRisk) if out.is_empty() || !self.is_split_only_possible() => Impact::DataAtRisk,
             Some(_) if is_blocked => Impact::CommitsBlocked,
             _ if !out.is_empty() => Impact::NodeOut,
             Some(_) => Impact::ClientsFailing,
             None => Impact::None,
         }
+    }
+
+    /// Returns whether the only sign of a risk to the data is a `pc.bootstrap` without peers, which may all be dead.
+    fn is_split_only_possible(&self) -> bool {
+        self.model.data_histories().iter().any(|(cluster, history)| {
+            let is_risk_shown = history.nodes.iter().any(|node| history.risk(node).is_some());
+            !is_risk_shown && self.model.unseen_side_of_forced_primary(*cluster).is_some()
+        })
     }
 
     /// Returns how many sides of a split cluster have a node that is in a primary component.

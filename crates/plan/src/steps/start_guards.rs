@@ -102,8 +102,6 @@ impl Steps<'_> {
                 start.text
             );
             let run = match is_short {
-                // The parentheses make the last line of a long command a syntax error if it is pasted alone.
-                true if tests.len() > 1 => Command::chain(&commands).between("( ", " )"),
                 true => Command::chain(&commands),
                 false => Command::script(&Vec::from_iter(commands.into_iter().map(Line::Run))),
             };
@@ -249,7 +247,7 @@ impl ExpectedState {
         // With -z, the pattern spans the lines of the file.
         let state = format!("{}{flag}", uuid.as_deref().unwrap_or("0*[1-9a-f]"));
         let of_file = if *may_lack_state {
-            run(Operation::TestStateFile, &format!(r#"test ! -s "$0" || grep -qzE "uuid: *(00000000|{state})" "$0""#))
+            run(Operation::TestStateFile, &format!(r#"test ! -s "$0" || grep -qzE "00000000-|{state}" "$0""#))
         } else {
             run(Operation::SearchStateFile, &format!("-qz 'uuid: *{state}'"))
         }?;
