@@ -546,7 +546,7 @@ impl NodeReader<'_> {
     /// Records what the evidence proves about the data of a node. Its condition must have been read.
     fn read_proof(&self, node: &mut Node, history: &NodeHistory<'_>) {
         node.has_own_history = self.model.has_own_history(history);
-        node.has_unreplicated_rows = history.has_unreplicated_rows();
+        node.has_unreplicated_rows = self.model.may_have_unreplicated_rows(history);
         node.evidence_end = self.model.end_of_own_evidence(history);
         let is_seen_as_member = node.condition.is_member() && node.host.is_some() && !node.has_unreplicated_rows;
         node.is_data_proven = is_seen_as_member || self.model.is_data_proven(history);

@@ -139,7 +139,7 @@ pub struct Node {
     /// Whether it may start with no more than a test of its `grastate.dat`: it is a member, has no database of a user, or
     /// both its own history and that of the cluster show that it has nothing more.
     pub is_data_proven: bool,
-    /// Whether `collect` has found rows in a table whose writes Galera does not replicate.
+    /// Whether it may have rows that never got a seqno, as in a MyISAM table.
     pub has_unreplicated_rows: bool,
     /// The time on its own clock at which its evidence ends, if it is out of service.
     pub evidence_end: Option<Timestamp>,

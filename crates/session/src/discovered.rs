@@ -18,7 +18,6 @@ use galera_rca_model::cluster::live::Collection;
 use galera_rca_model::log::Log;
 use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES};
 use galera_rca_node::configuration::Configuration;
-use galera_rca_node::configuration::server::{ServerSettings, replicates_engine};
 use galera_rca_node::container;
 use galera_rca_node::host_facts::{HOST_FACTS_FILE, HostFacts};
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, FileKind, NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
@@ -112,7 +111,7 @@ impl DiscoveredFiles {
         if name.is_some() {
             servers = self.combine_option_files(&servers).into_iter().collect();
         }
-        let (mut user_databases, mut state_file_modified, mut has_unreplicated_rows) = (None, None, false);
+        let (mut user_databases, mut state_file_modified, mut has_other_engines) = (None, None, false);
         if let Some(source) = self.texts.sources().iter().find(|source| source.ends_with(HOST_FACTS_FILE)) {
             let facts = Arc::new(HostFacts::parse(source, &String::from_utf8_lossy(self.texts.content(source))));
             user_databases = self.user_databases(&facts);
@@ -122,7 +121,7 @@ impl DiscoveredFiles {
                 servers.push(NodeOptionFiles { node: name.map(str::to_owned), configuration, is_local: false, host });
             }
             servers.iter_mut().for_each(|server| server.host = Arc::clone(&facts));
-            has_unreplicated_rows = has_rows_outside_replication(&facts, servers.first());
+            has_other_engines = facts.other_engine_tables.as_ref().is_some_and(|tables| !tables.items.is_empty());
         }
         node_files.configurations.extend(servers.into_iter().filter(|server| is_galera_config(server, log)));
         let mut descriptions = Vec::new();
@@ -165,7 +164,7 @@ impl DiscoveredFiles {
                     lacks_state_file: !may_have_state_file,
                     state_file_modified,
                     user_databases: user_databases.clone(),
-                    has_unreplicated_rows,
+                    has_other_engines,
                     storage,
                 };
                 node_files.observations.push(collection_observation(node, &text(), found));
@@ -219,13 +218,6 @@ impl DiscoveredFiles {
         }
         Some(NodeOptionFiles { configuration: self.texts.load_configuration(&start)?, ..top_level.first()?.clone() })
     }
-}
-
-/// Returns whether a host has rows in a table whose engine the options of its `server` do not replicate.
-fn has_rows_outside_replication(facts: &HostFacts, server: Option<&NodeOptionFiles>) -> bool {
-    let settings = || server.map(|files| ServerSettings::new(&files.configuration, None)).unwrap_or_default();
-    let mut engines = facts.non_innodb_engines.iter().flat_map(|list| &list.items);
-    engines.any(|engine| !replicates_engine(&engine.value, |name| settings().value(name).map(str::to_owned)))
 }
 
 /// Reads the catalog in a node directory. Returns `None` unless there is exactly one and it can be read. The analysis is

@@ -60,6 +60,7 @@ const STATES_WITH_OWN_ROWS: &[(&str, &str, Join)] = &[
         "bootstrap_stale_node db3 db2; pass_seqno; rejoin db3; stop db3; overrun_gcache",
         Join::Refused,
     ),
+    ("local-run-then-ist", "run_without_galera skip_networking; rejoin db3; stop db3; overrun_gcache", Join::Refused),
     ("myisam-beyond", "write_unreplicated_rows; stop db3; overrun_gcache", Join::Refused),
     ("peers-reinstalled", "reinstall_peers", Join::Refused),
 ];

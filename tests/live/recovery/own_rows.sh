@@ -53,9 +53,10 @@ force_primary() {
     retry 120 has_status db1 wsrep_cluster_size 2
 }
 
+# run_without_galera [OPTION]
 run_without_galera() {
     stop db3
-    configure db3 'wsrep_on = OFF'
+    configure db3 "wsrep_on = OFF"$'\n'"${1:-}"
     on db3 'systemctl start mariadb'
     sql db3 "$own_rows"
     stop db3

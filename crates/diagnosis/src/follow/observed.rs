@@ -397,7 +397,8 @@ impl<'a> Observer<'a> {
     fn is_split_only_possible(&self) -> bool {
         self.model.data_histories().iter().any(|(cluster, history)| {
             let is_risk_shown = history.nodes.iter().any(|node| history.risk(node).is_some());
-            !is_risk_shown && self.model.unseen_side_of_forced_primary(*cluster).is_some()
+            let is_forced = history.formations.last().is_some_and(|point| point.formation == Formation::Forced);
+            is_forced && !is_risk_shown && self.model.data_nodes_of(*cluster).any(|node| node.log.is_none())
         })
     }
 

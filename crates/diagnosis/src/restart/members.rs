@@ -160,7 +160,7 @@ fn of_stopped_node(subject: Subject<'_>, without: &[NodeId]) -> Vec<Objection> {
     if node.has_user_databases() == Some(false) {
         return Vec::from_iter(has_no_serving_peer(subject).then_some(Refusal::NoPrimaryComponent.into()));
     }
-    if node.has_unreplicated_rows() {
+    if model.may_have_unreplicated_rows(node) {
         return vec![Doubt::UnreplicatedRows.into()];
     }
     // What such a log seems to show may be the effect of the lines that it lacks.

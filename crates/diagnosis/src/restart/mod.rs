@@ -104,7 +104,7 @@ pub enum Doubt {
     MemberMissedWrites(NodeId),
     /// No server of the node's last view is seen to have run since, so the cluster may have been formed from other data.
     NoSurvivingMember,
-    /// The stopped node has rows in a table whose writes Galera does not replicate.
+    /// The stopped node has a table of another engine than InnoDB, or has run without Galera before an IST.
     UnreplicatedRows,
     MayHaveUniqueData,
     /// A bootstrap may have created a second primary component, which the logs of the other members would show.

@@ -103,8 +103,8 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
              without its data. Run galera-rca collect for a recovery plan."
         ),
         Doubt::UnreplicatedRows => format!(
-            "{node} has rows in MyISAM, Aria or CSV tables, which Galera does not replicate and an SST erases. Run \
-             galera-rca collect for a recovery plan."
+            "{node} has a table of another engine than InnoDB, or has run without Galera, so an SST may erase rows that were \
+             never replicated. Run galera-rca collect for a recovery plan."
         ),
         Doubt::MayHaveUniqueData => format!("The evidence does not show that the others have all data of {node}."),
         Doubt::UnseenFork => format!(

@@ -102,6 +102,9 @@ pub struct NodeData {
     /// The line at which the node accepted clients without Galera, if it has since been a member with that data, and
     /// another node may lack what they wrote.
     pub kept_standalone_run: Option<Moment>,
+    /// The node has joined by IST after a run without Galera and without networking. That is usual for an upgrade, so it is
+    /// not reported, but a local client can have written rows in it.
+    has_kept_local_run: bool,
     /// The table of the vote that the node has lost, as `schema.table`, if known.
     vote_table: Option<String>,
     /// The node is in service, even if no view that includes it was logged.
@@ -711,6 +714,7 @@ impl Replay<'_, '_> {
             forks,
             outvoted_at: node.outvoted_at,
             kept_standalone_run: kept_run.map(|run| run.line),
+            has_kept_local_run: node.has_local_run && !node.ran_standalone,
             vote_table: None,
             is_serving: false,
         }

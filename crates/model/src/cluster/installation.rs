@@ -138,11 +138,6 @@ impl NodeHistory<'_> {
         self.user_databases().map(|names| !names.is_empty())
     }
 
-    /// Returns whether `collect` has found rows in a table whose writes Galera does not replicate.
-    pub fn has_unreplicated_rows(&self) -> bool {
-        self.live.collection.is_some_and(|collection| collection.has_unreplicated_rows)
-    }
-
     fn user_databases(&self) -> Option<&[String]> {
         self.live.collection?.user_databases.as_deref()
     }

@@ -86,8 +86,8 @@ pub struct Collection {
     pub state_file_modified: Option<i64>,
     /// The databases of users in the data directory or on the running server. `None` if the directory was not listed.
     pub user_databases: Option<Vec<String>>,
-    /// A table of a user has rows, and an engine whose writes the server does not replicate.
-    pub has_unreplicated_rows: bool,
+    /// A table of a user has another engine than InnoDB. Galera replicates its rows only while an option says so.
+    pub has_other_engines: bool,
     pub storage: Storage,
 }
 

@@ -85,13 +85,6 @@ pub fn parse_bool(value: &str) -> Option<bool> {
     if is_any_of(["1", "on", "true"]) { Some(true) } else { is_any_of(["0", "off", "false"]).then_some(false) }
 }
 
-/// Returns whether a server replicates the writes to tables of `engine`, which is not InnoDB. `value` looks up a setting.
-pub fn replicates_engine(engine: &str, value: impl Fn(&str) -> Option<String>) -> bool {
-    let mode = value("wsrep_mode").unwrap_or_default().to_uppercase();
-    let has_old_option = || value("wsrep_replicate_myisam").and_then(|value| parse_bool(&value)) == Some(true);
-    mode.contains(&format!("REPLICATE_{}", engine.to_uppercase())) || (engine == "MyISAM" && has_old_option())
-}
-
 /// Returns the options in the groups that a server of `series` reads, in the order in which it reads them.
 pub fn server_lines(configuration: &Configuration, series: Option<Series>) -> impl Iterator<Item = &OptionLine> {
     configuration.options.iter().filter(move |option| {

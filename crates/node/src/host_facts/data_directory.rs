@@ -38,8 +38,8 @@ static OWN_FILE: LazyLock<Regex> = LazyLock::new(|| {
 /// A few names are enough to make a person look at the directory.
 const MAX_FOREIGN_FILES: usize = 20;
 
-/// The engines besides InnoDB that every server has, each with the extension and the size of an empty table's data file.
-const OTHER_ENGINES: [(&str, &str, u64); 3] = [("Aria", ".MAD", 8192), ("CSV", ".CSV", 0), ("MyISAM", ".MYD", 0)];
+/// The extensions of the files of InnoDB's tables, and of those that have only a definition.
+const INNODB_EXTENSIONS: [&str; 8] = ["frm", "ibd", "isl", "cfg", "par", "MRG", "TRG", "TRN"];
 
 /// Stands for the data directory in a command.
 const DATADIR: &str = "{datadir}";
@@ -79,13 +79,11 @@ pub(super) const FACTS: &[Fact] = &[
         contents: |_| &[Content::Object],
     },
     Fact {
-        name: "non-innodb-engine",
-        commands: |scope| {
-            scan(scope, &["find", "-L", DATADIR, "-maxdepth", "2", "-name", "*.[CM][ASY][DV]", "-printf", r"%s %P\n"])
-        },
-        rows: |_, answers| scan_of_data(answers)?.if_successful().map(engines_with_rows),
-        store: |facts, lines| facts.non_innodb_engines = lines.parse(parse_text),
-        contents: |_| &[Content::Fixed],
+        name: "other-engine-table",
+        commands: |scope| scan(scope, &["find", "-L", DATADIR, "-maxdepth", "2", "-type", "f", "-printf", r"%P\n"]),
+        rows: |_, answers| scan_of_data(answers)?.if_successful().map(other_engine_tables),
+        store: |facts, lines| facts.other_engine_tables = lines.parse(parse_text),
+        contents: |_| &[Content::Private],
     },
     Fact {
         name: "foreign-file",
@@ -147,18 +145,22 @@ fn links(output: &str) -> Rows {
     BTreeSet::from_iter(paths).into_iter().map(|path| row([path])).collect()
 }
 
-/// Returns those of the [`OTHER_ENGINES`] with which a table of a user has rows, from lines of the form `SIZE PATH`.
-fn engines_with_rows(output: &str) -> Rows {
-    let mut engines = BTreeSet::new();
-    for (size, path) in output.lines().filter_map(|line| line.split_once(' ')) {
-        let is_of_user = path.split_once('/').is_some_and(|(schema, _)| !SYSTEM_DIRECTORIES.contains(&schema));
-        for (engine, extension, empty_size) in OTHER_ENGINES {
-            if is_of_user && path.ends_with(extension) && size.parse().is_ok_and(|size: u64| size > empty_size) {
-                engines.insert(engine);
-            }
+/// Returns the first tables of users that have a file of an unknown kind among the relative paths in `output`. The size of
+/// such a file proves nothing, because Aria can have rows only in its log.
+fn other_engine_tables(output: &str) -> Rows {
+    let files = Vec::from_iter(output.lines().filter_map(|path| path.rsplit_once('.')));
+    let defined = BTreeSet::from_iter(files.iter().filter(|(_, extension)| *extension == "frm").map(|(stem, _)| *stem));
+
+    let mut tables = BTreeSet::new();
+    for (stem, extension) in files.into_iter().filter(|(_, extension)| !INNODB_EXTENSIONS.contains(extension)) {
+        let table = stem.split_once("#P#").map_or(stem, |(table, _)| table);
+        let is_of_user = table.split_once('/').is_some_and(|(schema, _)| !SYSTEM_DIRECTORIES.contains(&schema));
+        // MySQL 8 has no `.frm` files.
+        if is_of_user && (defined.contains(table) || extension == "MYD") {
+            tables.insert(table);
         }
     }
-    engines.into_iter().map(|engine| row([engine])).collect()
+    tables.into_iter().take(MAX_FOREIGN_FILES).map(|table| row([table])).collect()
 }
 
 /// Returns the first of the relative paths in `output` that an SST deletes although they are not the server's.
@@ -172,10 +174,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_tables_of_users_with_rows_count() {
-        let without_rows = "16384 mysql/global_priv.MAD\n8192 shop/a.MAD\n0 shop/b.MYD\n0 shop/c.CSV\n70 export.CSV\n";
-        assert_eq!(engines_with_rows(without_rows), Rows::new());
-        let with_rows = "16384 shop/a.MAD\n7 shop/b.MYD\n7 test/b#P#p0.MYD\n";
-        assert_eq!(engines_with_rows(with_rows), [["Aria"], ["MyISAM"]]);
+    fn only_tables_of_users_with_another_engine_count() {
+        let tables = |paths: &str| other_engine_tables(&paths.replace(' ', "\n")).concat();
+        let harmless =
+            "mysql/db.frm mysql/db.MAD shop/a.frm shop/a.ibd shop/a.TRG shop/db.opt shop/notes.txt export.CSV";
+        assert_eq!(tables(harmless), Vec::<String>::new());
+        let others = "shop/a.frm shop/a.ARZ shop/b.frm shop/b#P#p0.MAD shop/b#P#p0.MAI test/c.MYD";
+        assert_eq!(tables(others), ["shop/a", "shop/b", "test/c"]);
     }
 }

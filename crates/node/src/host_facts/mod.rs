@@ -120,8 +120,8 @@ pub struct HostFacts {
     pub outside_files: Option<FactList<String>>,
     /// The databases and files in the data directory that are symbolic links with a target, as relative paths.
     pub data_links: Option<FactList<String>>,
-    /// The engines other than InnoDB with which a table of a user has rows.
-    pub non_innodb_engines: Option<FactList<String>>,
+    /// The first few tables of users whose files are not those of InnoDB, as `SCHEMA/TABLE`.
+    pub other_engine_tables: Option<FactList<String>>,
     /// The first few files in the data directory that are not the server's, as relative paths.
     pub foreign_files: Option<FactList<String>>,
     /// The file systems that are mounted at the data directory or above it, from the outermost one.

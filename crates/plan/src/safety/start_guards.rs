@@ -80,7 +80,7 @@ impl<'a> Simulation<'a> {
 
         // No position shows a run without Galera, so after a comparison the check still adds the node's log.
         if node.is_data_proven || (is_compared && (node.has_own_history || !is_check_useful)) {
-            StartGuard::StateFile(self.expected_state(node))
+            StartGuard::StateFile(expected_state(node))
         } else if is_check_useful {
             let peers = self.state.nodes.iter().filter(|peer| is_compared && peer.id != node.id);
             let without = peers.map(|peer| &peer.id).chain(&self.state.choices.without);
@@ -88,24 +88,10 @@ impl<'a> Simulation<'a> {
             let is_history_known = is_compared && self.state.only_log.is_none();
             StartGuard::OwnCheck {
                 without: without.cloned().collect(),
-                compared_state: is_history_known.then(|| self.expected_state(node)),
+                compared_state: is_history_known.then(|| expected_state(node)),
             }
         } else {
             StartGuard::IstTest
-        }
-    }
-
-    /// Returns the state that the evidence leads one to expect.
-    fn expected_state(&self, node: &Node) -> ExpectedState {
-        // The provider resets the file when it requests a transfer.
-        let has_requested_transfer =
-            node.last_transfer != LastTransfer::Complete || node.runs.has_interrupted_sst_script;
-        ExpectedState::Member {
-            uuid: node.state_uuid.clone(),
-            may_be_marked_safe: node.is_marked_safe || node.last_service == LastService::LastMember,
-            may_lack_state: node.expects_sst() || (has_requested_transfer && !node.condition.is_member()),
-            // Before a bootstrap, the plan has checked each node itself.
-            unused_since: node.evidence_end.filter(|_| !self.has_bootstrapped),
         }
     }
 }
@@ -117,4 +103,16 @@ pub(super) enum DataState {
     Cleared,
     /// The node has become a member, so it has the data of the cluster.
     Joined,
+}
+
+/// Returns the state that the evidence leads one to expect.
+fn expected_state(node: &Node) -> ExpectedState {
+    // The provider resets the file when it requests a transfer.
+    let has_requested_transfer = node.last_transfer != LastTransfer::Complete || node.runs.has_interrupted_sst_script;
+    ExpectedState::Member {
+        uuid: node.state_uuid.clone(),
+        may_be_marked_safe: node.is_marked_safe || node.last_service == LastService::LastMember,
+        may_lack_state: node.expects_sst() || (has_requested_transfer && !node.condition.is_member()),
+        unused_since: node.evidence_end,
+    }
 }

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::{Catalog, Fact};
-use galera_rca_node::configuration::server;
 
 use super::Disclosure;
 use super::collection::Changes;
@@ -393,7 +392,8 @@ fn describe_local_rows(nodes: &[Node<'_>], schema: &str, name: &str, facts: &[Ob
 
 /// Returns whether a server replicates the writes to tables of `engine`.
 fn replicates_engine(catalog: &Catalog, engine: &str) -> bool {
-    server::replicates_engine(engine, |name| Some(catalog.value(name).to_owned()))
+    let mode = format!("REPLICATE_{}", engine.to_uppercase());
+    catalog.value("wsrep_mode").contains(&mode) || (engine == "MyISAM" && catalog.is_on("wsrep_replicate_myisam"))
 }
 
 /// Returns whether a table has a trigger, or the triggers could not be read.

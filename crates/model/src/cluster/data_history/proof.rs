@@ -54,6 +54,13 @@ impl<'a> ClusterModel<'a> {
         !is_replayed && !ssts.any(|process| process.number >= join.process)
     }
 
+    /// Returns whether the node may have rows that never got a seqno, although it has been a member with them.
+    pub fn may_have_unreplicated_rows(&self, node: &NodeHistory<'_>) -> bool {
+        let data = self.data_history_of(node.cluster).and_then(|history| history.node(node.name));
+        node.live.collection.is_some_and(|collection| collection.has_other_engines)
+            || data.is_some_and(|data| data.has_kept_local_run && !data.is_member)
+    }
+
     /// Returns the time on the node's own clock at which its evidence ends, for a node that is out of service.
     pub fn end_of_own_evidence(&self, node: &NodeHistory<'_>) -> Option<Timestamp> {
         let (log, outage) = (self.log_of(node)?, node.open_outage()?);
@@ -110,7 +117,10 @@ impl<'a> ClusterModel<'a> {
         let Some(history) = self.data_history_of(node.cluster) else { return false };
         let peers = Vec::from_iter(self.data_nodes_of(node.cluster).filter(|peer| peer.name != node.name));
         let standing = history.node(node.name).map_or(&Standing::Unknown, |data| &data.standing);
-        if matches!(standing, Standing::Unique(_)) || self.may_have_joined_fork(node) || node.has_unreplicated_rows() {
+        if matches!(standing, Standing::Unique(_))
+            || self.may_have_joined_fork(node)
+            || self.may_have_unreplicated_rows(node)
+        {
             return false;
         }
 

@@ -95,6 +95,8 @@ pub(super) struct NodeState<'a> {
     pub ran_standalone: bool,
     /// The latest run without Galera that accepted clients from the network, unless the data has been replaced since.
     pub standalone_run: Option<StandaloneRun>,
+    /// The server has run without Galera and without networking, and neither an SST nor its own bootstrap has followed.
+    pub has_local_run: bool,
     /// The node refused to join because it was ahead of the group.
     pub was_rejected: bool,
     pub has_lost_vote: bool,
@@ -387,6 +389,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         let continues = entry.formation.is_none() && has_parent && entry.previous.is_some();
         let had_state = node.has_state && continues;
         node.enter_view(index);
+        node.has_local_run &= entry.formation != Some(Formation::Bootstrap);
         if let Some(run) = &mut node.standalone_run {
             run.is_bootstrapped |= entry.formation == Some(Formation::Bootstrap);
         }
@@ -539,6 +542,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             node.data.reach(view.first_seqno());
         } else {
             (node.was_rejected, node.ran_standalone, node.standalone_run) = (false, false, None);
+            node.has_local_run = false;
             self.nodes[member].data = self.data_of_donor(index, None);
         }
         self.mark_member(member, line);
@@ -697,7 +701,9 @@ impl<'m, 'a> Replay<'m, 'a> {
             {
                 node.ran_standalone = true;
                 // A server without networking logs the port 0.
-                if *port != Some(0) {
+                if *port == Some(0) {
+                    node.has_local_run = true;
+                } else {
                     node.standalone_run =
                         Some(StandaloneRun { line, is_bootstrapped: false, missed_by: BTreeSet::new() });
                 }
@@ -911,7 +917,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         let node = &mut self.nodes[index];
         (node.ran_standalone, node.was_rejected, node.is_paused) = (false, false, false);
         (node.has_lost_vote, node.outvoted_at, node.error_won_at, node.is_unexplained) = (false, None, None, false);
-        node.standalone_run = None;
+        (node.standalone_run, node.has_local_run) = (None, false);
         for run in self.nodes.iter_mut().filter_map(|node| node.standalone_run.as_mut()) {
             run.missed_by.remove(&index);
         }

@@ -307,6 +307,7 @@ impl NodeData {
             forks: Vec::new(),
             outvoted_at: None,
             kept_standalone_run: None,
+            has_kept_local_run: false,
             vote_table: None,
             is_serving: false,
         }
