@@ -17,7 +17,7 @@ use crate::log::Log;
 use crate::membership::{DepartureKind, MembershipRecord, View};
 use crate::process::ServerProcess;
 use crate::state::OperationalState;
-use crate::thresholds::EvsTimeouts;
+use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
 
 impl<'a> ClusterModel<'a> {
     /// Returns the history of the data in a cluster, if it has a member's log.
@@ -64,8 +64,11 @@ impl<'a> ClusterModel<'a> {
     /// Returns the time on the node's own clock at which its evidence ends, for a node that is out of service.
     pub fn end_of_own_evidence(&self, node: &NodeHistory<'_>) -> Option<Timestamp> {
         let (log, outage) = (self.log_of(node)?, node.open_outage()?);
-        if let Some(collected) = node.live.collection.and_then(|collection| collection.at) {
-            return Some(collected);
+        if let Some(own) = node.live.collection.and_then(|collection| collection.at) {
+            // One time for the nodes of one collection gives them the same command.
+            let all = self.nodes_of(node.cluster).filter_map(|other| other.live.collection?.at);
+            let near = all.filter(|time| own.utc_or_local() - time.utc_or_local() <= CLOCK_SKEW);
+            return near.min_by_key(Timestamp::utc_or_local);
         }
 
         // A server that dies logs nothing, so its last line can be that of its start.
