@@ -8,6 +8,11 @@ count_own_rows='SELECT COUNT(*) FROM shop.orders WHERE version = 77'
 isolate() { firewall db3 'tcp sport 4567 drop'; firewall db3 'tcp dport 4567 drop'; }
 start_until_synced() { on "$1" 'systemctl start mariadb'; retry 120 has_status "$1" wsrep_local_state_comment Synced; }
 
+# Unlike the function of hosts.sh, this stops the unit only after systemd has noticed the kill, and before it restarts.
+kill_server() {
+    on "$1" 'pkill -KILL -x mariadbd; while systemctl -q is-active mariadb; do sleep 0.1; done; systemctl stop mariadb'
+}
+
 value_of() { sql db1 "SHOW STATUS LIKE '$1'" | cut -f 2; }
 
 # Lets the cluster pass the seqno of db3, which stays in the gcache.
