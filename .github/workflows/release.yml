@@ -1,4 +1,4 @@
-# A release is one tag: v and the version of Cargo.toml. This file is linted, and has never run; see docs/how-to/install.md.
+# A release is one tag: v and the version of Cargo.toml. This file is linted, and has never run; see docs/install.md.
 name: release
 
 on:

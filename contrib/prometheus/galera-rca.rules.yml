@@ -1,4 +1,4 @@
-# Alert rules for the metrics of `galera-rca follow`; see docs/how-to/alerts.md.
+# Alert rules for the metrics of `galera-rca follow`; see docs/monitor.md.
 groups:
   # Omit this group if follow runs with --alertmanager, which sends the same alerts with the cause and evidence.
   - name: galera-rca-incidents

@@ -20,7 +20,7 @@ SETTINGS = {
     "spark.sql.streaming.stateStore.rocksdb.changelogCheckpointing.enabled": "true",
     "spark.sql.streaming.noDataMicroBatches.enabled": "false",
 }
-"""Session settings required for streaming: `SparkSession.builder.config(map=SETTINGS)`. See docs/how-to/spark.md."""
+"""Session settings required for streaming: `SparkSession.builder.config(map=SETTINGS)`. See docs/fleets.md."""
 
 _DIAGNOSES = f"array<struct<{', '.join(f'{name}: {kind}' for name, kind in DIAGNOSIS.items())}>>"
 _SUMMARY_SCHEMA = (

@@ -1,6 +1,6 @@
 //! Generates incidents that nobody chose on real clusters, and checks the diagnoses and plans against the servers.
 //!
-//! docs/internals/random-incidents.md describes the environment variables and the checks.
+//! docs/internals/testing.md describes the environment variables and the checks.
 
 mod catalog;
 mod incident;

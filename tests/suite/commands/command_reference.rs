@@ -1,6 +1,7 @@
 //! Generates `docs/reference/commands.md` from the clap definitions, and checks that the committed file is up to date.
 //! `scripts/docs/command-reference` rewrites the file.
 
+use std::collections::BTreeMap;
 use std::fs;
 
 use clap::{Arg, Command};
@@ -37,11 +38,17 @@ fn render_reference() -> String {
         text += &format!("| [`{0}`](#{0}) | {about} |\n", command.get_name());
     }
     text += "\n## Global options\n\nEvery command accepts these options.\n\n";
-    text += &render_table(parser.get_arguments().filter(|arg| arg.is_global_set()));
+    text.extend(parser.get_arguments().filter(|arg| arg.is_global_set()).map(render_argument));
+
+    let shared = shared_arguments(&parser);
+    text +=
+        "\n## Shared options\n\nSeveral commands accept these arguments. Each command lists those that it accepts.\n\n";
+    text.extend(shared.iter().map(String::as_str));
+
     for command in visible_subcommands(&parser) {
-        text += &render_command(command, &format!("## {}", command.get_name()));
+        text += &render_command(command, &format!("## {}", command.get_name()), &shared);
         for nested in visible_subcommands(command) {
-            text += &render_command(nested, &format!("### {} {}", command.get_name(), nested.get_name()));
+            text += &render_command(nested, &format!("### {} {}", command.get_name(), nested.get_name()), &shared);
         }
     }
     text
@@ -51,30 +58,61 @@ fn visible_subcommands(command: &Command) -> impl Iterator<Item = &Command> {
     command.get_subcommands().filter(|subcommand| !subcommand.is_hide_set())
 }
 
-fn render_command(command: &Command, heading: &str) -> String {
-    let about = command.get_long_about().or(command.get_about()).expect("a description").to_string();
-    let usage = command.clone().render_usage().to_string().replace("Usage: ", "");
-    let mut text = format!("\n{heading}\n\n{}\n\n```text\n{usage}\n```\n", as_markdown(&about));
+/// Returns the visible arguments of a command without the global ones, starting with the positional ones.
+fn listed_arguments(command: &Command) -> Vec<&Arg> {
     let is_listed = |arg: &&Arg| !arg.is_hide_set() && !arg.is_global_set() && arg.get_id() != "help";
     let mut args: Vec<&Arg> = command.get_arguments().filter(is_listed).collect();
     args.sort_by_key(|arg| (!arg.is_positional(), arg.get_help_heading()));
-    if !args.is_empty() {
-        text += &format!("\n{}", render_table(args.into_iter()));
+    args
+}
+
+/// Returns the list items of the arguments that several commands describe in the same words, sorted by name.
+///
+/// If a name has several descriptions, only the most frequent one is shared, so that the name identifies it.
+fn shared_arguments(parser: &Command) -> Vec<String> {
+    let mut counts_by_name: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
+    for command in visible_subcommands(parser) {
+        for command in visible_subcommands(command).chain([command]) {
+            for arg in listed_arguments(command) {
+                *counts_by_name.entry(name_of(arg)).or_default().entry(render_argument(arg)).or_default() += 1;
+            }
+        }
     }
+
+    let most_frequent = counts_by_name.into_values().filter_map(|counts| counts.into_iter().max_by_key(|item| item.1));
+    most_frequent.filter_map(|(item, count)| (count > 1).then_some(item)).collect()
+}
+
+fn render_command(command: &Command, heading: &str, shared: &[String]) -> String {
+    let about = command.get_long_about().or(command.get_about()).expect("a description").to_string();
+    let usage = command.clone().render_usage().to_string().replace("Usage: ", "");
+    let mut text = format!("\n{heading}\n\n{}\n\n```text\n{usage}\n```\n", as_markdown(&about));
+
+    let (shared_args, own_args): (Vec<&Arg>, Vec<&Arg>) =
+        listed_arguments(command).into_iter().partition(|arg| shared.contains(&render_argument(arg)));
+    if !own_args.is_empty() {
+        text += "\n";
+        text.extend(own_args.into_iter().map(render_argument));
+    }
+    if !shared_args.is_empty() {
+        let names: Vec<String> = shared_args.into_iter().map(|arg| format!("`{}`", name_of(arg))).collect();
+        text += &format!("\n[Shared options](#shared-options): {}.\n", names.join(", "));
+    }
+
     if let Some(after_help) = command.get_after_long_help() {
         text += &format!("\n```text\n{after_help}\n```\n");
     }
     text
 }
 
-fn render_table<'a>(args: impl Iterator<Item = &'a Arg>) -> String {
-    let mut text = "| Argument | Description |\n|---|---|\n".to_owned();
-    for arg in args {
-        let short = arg.get_short().map(|short| format!("-{short}, ")).unwrap_or_default();
-        let cells = [format!("`{short}{arg}`"), describe(arg)].map(|cell| cell.replace('|', r"\|"));
-        text += &format!("| {} |\n", cells.join(" | "));
-    }
-    text
+/// Returns the long name of an option, or the placeholder of a positional argument.
+fn name_of(arg: &Arg) -> String {
+    arg.get_long().map_or_else(|| arg.to_string(), |long| format!("--{long}"))
+}
+
+fn render_argument(arg: &Arg) -> String {
+    let short = arg.get_short().map(|short| format!("-{short}, ")).unwrap_or_default();
+    format!("- `{short}{arg}`: {}\n", describe(arg))
 }
 
 /// Returns the help of an argument on one line, followed by its possible values and its default.

@@ -1,4 +1,4 @@
-//! Replays saved random incidents without a server; see docs/internals/random-incidents.md.
+//! Replays saved random incidents without a server; see docs/internals/testing.md.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Compares every output that the README, the tutorial and the guides quote with that of the program.
+//! Compares every output that the pages for users quote with that of the program.
 //!
 //! In a `console` block, the lines below a line that starts with `$ ` are the output of that command. A `text` block is
 //! an excerpt of the golden file that the comment above it names. A line with only `…` stands for any number of lines.
@@ -9,15 +9,16 @@ use std::path::{Path, PathBuf};
 use assert_cmd::Command;
 use regex::Regex;
 
+use super::manual::user_pages;
 use crate::support::{Sandbox, repo_root, run_command};
 
 /// The directory in which the tutorial runs its commands.
 const SAMPLE: &str = "samples/tls-untrusted-ca";
 
 fn documents() -> Vec<PathBuf> {
-    let mut paths = Vec::from(["README.md", "docs/tutorial.md", "docs/recovery.md"].map(|name| repo_root().join(name)));
-    let guides = fs::read_dir(repo_root().join("docs/how-to")).expect("a directory");
-    paths.extend(guides.map(|entry| entry.expect("an entry").path()));
+    let mut paths = user_pages();
+    // The command reference is generated, and has a test of its own.
+    paths.retain(|path| !path.ends_with("reference/commands.md"));
     paths
 }
 

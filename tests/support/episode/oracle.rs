@@ -1,4 +1,4 @@
-//! The checks of a random incident. docs/internals/random-incidents.md defines them.
+//! The checks of a random incident. docs/internals/testing.md defines them.
 //!
 //! Status, cause, chain and history compare the output of `analyze` with the recorded truth, so they can be repeated offline
 //! with another build. Safety, progress and cure judge what following the plans did to the real cluster.

@@ -2,7 +2,7 @@
 //!
 //! [`ClusterModel::data_histories`] follows the state UUID and seqno of each node's data through every start, bootstrap,
 //! `pc.bootstrap`, IST and SST, and compares it with the data of the main primary component. Diagnoses, `bootstrap` and
-//! the recovery planner all use this result. See `docs/internals/data-history.md` for the method.
+//! the recovery planner all use this result. See `docs/internals/model.md` for the method.
 
 mod comparison;
 pub mod crashes;

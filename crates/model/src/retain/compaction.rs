@@ -2,7 +2,7 @@
 //!
 //! Records are not dropped by age. What is left out is a cycle: a part of the log that ends in the state in which it
 //! began, and in which the history of the data neither forks nor merges. Only a log with too many forks has a gap. See
-//! `docs/internals/retention.md`.
+//! `docs/internals/model.md`.
 
 mod compactor;
 mod cycles;

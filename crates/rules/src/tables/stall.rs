@@ -1,7 +1,7 @@
 //! The types for stall rules, which diagnose blocked commits that no log reports.
 //!
 //! An *indicator* is a named set of conditions on the snapshots of a running node. A stall
-//! rule combines indicators into a diagnosis. See `docs/reference/stall-rules.md`.
+//! rule combines indicators into a diagnosis. See `docs/reference/rules.md`.
 
 use std::collections::BTreeMap;
 

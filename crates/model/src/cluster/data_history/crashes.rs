@@ -1,7 +1,7 @@
 //! Finds the primary components that no member survived, and decides whether their last commits did.
 //!
 //! Galera acknowledges a commit once all members have it in memory. If they all die, only what was synced remains, and
-//! equal recovered positions prove nothing. `docs/internals/data-history.md` has the measurements.
+//! equal recovered positions prove nothing. `docs/internals/model.md` has the measurements.
 
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding};
