@@ -32,7 +32,10 @@ INVENTED = {
 }
 ACCOUNT_VERBS = ["alter", "create", "drop", "rename"]
 # The server's own notes about an event, and the errors that are not in its file of messages.
-OTHER_OPENINGS = ["at line", "event execution failed", "handler error", *(f"operation {verb}" for verb in ACCOUNT_VERBS)]
+OTHER_OPENINGS = [
+    "algorithm * is", "at line", "event execution failed", "handler error", "lock * is",
+    *(f"operation {verb}" for verb in ACCOUNT_VERBS),
+]
 # A word of the recordings counts if this many have it, which a random identifier does not reach.
 MIN_RECORDINGS = 3
 # These precede the first word of any message, and so say nothing about a number.

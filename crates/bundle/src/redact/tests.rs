@@ -102,6 +102,15 @@ fn known_messages_are_redacted_and_otherwise_unchanged() {
             "Could not execute Write_rows_v1 event on table schema-1.table-1; Duplicate entry '<value, 10 characters>' \
              for key 'PRIMARY', Error_code: 1062;",
         ),
+        (
+            "Member 1(node-2) initiates vote on x:4,1:  Error_code: 1049;",
+            "Member 1(node-2) initiates vote on x:4,1:  Error_code: 1049;",
+        ),
+        (
+            "Ignoring error 'ALGORITHM=INSTANT is not supported. Try ALGORITHM=INPLACE' on query.",
+            "Ignoring error 'ALGORITHM=INSTANT is not supported. Try ALGORITHM=INPLACE' on query.",
+        ),
+        ("#0117c20e9b1-8a10,0", "#0117c20e9b1-8a10,0"),
         ("Query (0x7f2a3c010c38): UPDATE t SET a = 1", "Query (xxx): update <SQL, 18 characters>"),
         ("   SQL: delete from crm.people where id=5", "   SQL: delete <SQL, 33 characters>"),
         (

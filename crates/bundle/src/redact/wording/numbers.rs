@@ -31,6 +31,10 @@ pub(super) fn long_numbers(
     is_replaced: impl Fn(&Range<usize>) -> bool,
 ) -> Vec<Range<usize>> {
     let (mut found, mut position) = (Vec::new(), numbers.start);
+    // rsyslog writes a tab as `#011`, directly before the id of a member.
+    if line[..position].ends_with(b"#") && line[position..].starts_with(b"011") {
+        position += 3;
+    }
     while position < numbers.end {
         if let Some(end) = end_of_harmless_form(line, position) {
             position = end + 1;

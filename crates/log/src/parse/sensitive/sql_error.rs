@@ -67,6 +67,7 @@ fn find_errors(line: &[u8]) -> Vec<Range<usize>> {
         let rest = line[start..].trim_ascii_end();
         let length = match (introduction.name("quote"), introduction.name("code")) {
             (Some(_), _) => memmem::find(rest, b"' on query").or_else(|| memmem::rfind(rest, b"' on ")),
+            (_, Some(_)) if is_only_code(rest) => Some(0),
             (_, Some(_)) => memmem::find(rest, b", Error_code: "),
             _ => None,
         };
@@ -74,6 +75,12 @@ fn find_errors(line: &[u8]) -> Vec<Range<usize>> {
         errors.push(start..position);
     }
     errors
+}
+
+/// Returns whether `text` begins like `Error_code: 1050;`, as the vote on a failed statement does in newer releases.
+fn is_only_code(text: &[u8]) -> bool {
+    let after_code = |rest: &[u8]| rest.iter().copied().find(|byte| !byte.is_ascii_digit());
+    text.strip_prefix(b"Error_code: ").and_then(after_code) == Some(b';')
 }
 
 fn values_in_error(line: &[u8], error: Range<usize>, known: &[SensitiveSpan]) -> Vec<Range<usize>> {
