@@ -90,6 +90,16 @@ impl Command {
         Self { is_script: true, parts: plain_parts, ..Self::joined(&parts, " && ").between("( ", " )") }
     }
 
+    /// Returns one command for each of `lines`, or a script if they depend on each other.
+    pub(crate) fn from_lines(lines: &[Line]) -> Vec<Self> {
+        let mut commands = Vec::new();
+        for line in lines {
+            let Line::Run(command) = line else { return vec![Self::script(lines)] };
+            commands.push(command.clone());
+        }
+        commands
+    }
+
     /// Returns whether the command is the result of [`Self::script`].
     pub(crate) fn is_script(&self) -> bool {
         self.is_script

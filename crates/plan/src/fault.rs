@@ -179,6 +179,9 @@ pub struct RemedyStep {
     /// Whether it needs a primary component.
     #[serde(skip)]
     pub is_online: bool,
+    /// Whether it opens the path between two nodes, which can connect any servers that run.
+    #[serde(skip)]
+    pub restores_link: bool,
     /// Whether the server must be stopped for it.
     #[serde(skip)]
     pub is_offline: bool,
@@ -225,6 +228,7 @@ impl RemedyStep {
             role,
             then,
             is_online,
+            restores_link: false,
             is_offline,
             installs: None,
             run,

@@ -133,7 +133,8 @@ impl ClusterState {
         self.may_have_unnamed_peers = size.is_none_or(|size| size > self.nodes.len() + self.choices.without.len());
 
         let is_bare_message = self.evidence_end.is_none();
-        let is_settled = self.choices.keep.is_some() || self.choices.size == Some(1) || self.bootstrap.is_some();
+        let is_bootstrap_proven = self.bootstrap.is_some() && !self.may_have_unnamed_peers;
+        let is_settled = self.choices.keep.is_some() || self.choices.size == Some(1) || is_bootstrap_proven;
         if !is_bare_message && !is_settled && !self.gaps.contains(&EvidenceGap::TimeWindow) {
             self.only_log = Some(OnlyLog { listed_hosts });
         }
@@ -547,6 +548,7 @@ impl NodeReader<'_> {
     fn read_proof(&self, node: &mut Node, history: &NodeHistory<'_>) {
         node.has_own_history = self.model.has_own_history(history);
         node.has_unreplicated_rows = self.model.may_have_unreplicated_rows(history);
+        node.are_engines_known = history.live.collection.is_some_and(|found| found.has_other_engines.is_some());
         node.evidence_end = self.model.end_of_own_evidence(history);
         let is_seen_as_member = node.condition.is_member() && node.host.is_some() && !node.has_unreplicated_rows;
         node.is_data_proven = is_seen_as_member || self.model.is_data_proven(history);

@@ -204,6 +204,9 @@ pub struct Step {
     /// Whether its commands need a temporary pod on the volume of its node. Not serialized.
     #[serde(skip)]
     pub needs_open_volume: bool,
+    /// Whether it opens the path between two nodes, which can connect any servers that run. Not serialized.
+    #[serde(skip)]
+    pub restores_link: bool,
     /// Whether it runs the server in order to recover its position. Not serialized.
     #[serde(skip)]
     pub runs_recovery: bool,

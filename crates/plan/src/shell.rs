@@ -100,14 +100,11 @@ impl Shell {
     /// untrusted text, whose placeholders refer to `values`.
     pub(crate) fn commands_with(&self, operation: Operation, arguments: &str, values: CommandValues) -> Vec<Command> {
         let lines = self.lines(operation, arguments, values);
-        let mut commands = Vec::new();
-        for line in &lines {
-            match line {
-                Line::Run(command) if !self.host.platform.is_chained(operation) => commands.push(command.clone()),
-                _ => return vec![Command::script(&lines)],
-            }
+        if self.host.platform.is_chained(operation) {
+            vec![Command::script(&lines)]
+        } else {
+            Command::from_lines(&lines)
         }
-        commands
     }
 
     /// Returns the lines of an operation, after the one that finds the data directory if they need that.

@@ -35,6 +35,8 @@ pub enum ExpectedState {
         may_be_marked_safe: bool,
         /// Whether the evidence explains a missing file or the zero UUID, which is also the mark of a lost vote.
         may_lack_state: bool,
+        /// Whether it may have tables of other engines than InnoDB. No log shows their rows.
+        may_have_other_engines: bool,
         /// The time after which no start may have succeeded. The file does not show a run without Galera.
         unused_since: Option<Timestamp>,
     },
@@ -51,7 +53,13 @@ pub enum StoppedPeers {
 impl ExpectedState {
     /// Returns the state of a node that has been among other members, in a cluster whose UUID is unknown.
     pub(crate) fn of_any_member() -> Self {
-        Self::Member { uuid: None, may_be_marked_safe: false, may_lack_state: false, unused_since: None }
+        Self::Member {
+            uuid: None,
+            may_be_marked_safe: false,
+            may_lack_state: false,
+            may_have_other_engines: false,
+            unused_since: None,
+        }
     }
 }
 

@@ -141,6 +141,8 @@ pub struct Node {
     pub is_data_proven: bool,
     /// Whether it may have rows that never got a seqno, as in a MyISAM table.
     pub has_unreplicated_rows: bool,
+    /// Whether `collect` has listed the files of its tables, which show their engines.
+    pub are_engines_known: bool,
     /// The time on its own clock at which its evidence ends, if it is out of service.
     pub evidence_end: Option<Timestamp>,
     /// The state UUID of its data, unless that is unknown or all zeros.

@@ -529,9 +529,9 @@ pub(super) fn check_readability(plan: &Plan) -> Result<(), String> {
             if let Some(name) = names.find(|name| plan.placeholders.iter().all(|known| known.name != *name)) {
                 return Err(format!("nothing says how to find <{name}>: {command}"));
             }
-            let parts = command.split(" && ").flat_map(|part| part.split(" ) || "));
-            let lines = if command.starts_with("( ") { Vec::from_iter(parts) } else { vec![command.as_str()] };
-            if let Some(line) = lines.iter().find(|line| line.len() > MAX_COMMAND_CHARS) {
+            // Every format breaks a long chain after its operators.
+            let mut lines = command.split(" && ").flat_map(|part| part.split(" ) || "));
+            if let Some(line) = lines.find(|line| line.len() > MAX_COMMAND_CHARS) {
                 return Err(format!("a line of a command has {} characters: {line}", line.len()));
             }
         }

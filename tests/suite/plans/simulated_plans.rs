@@ -319,6 +319,12 @@ fn plans_for_longer_histories_do_no_harm() {
     run_without_harm(trials);
 }
 
+/// In these histories, a primary component runs that the end of the log does not show.
+#[test]
+fn link_is_restored_only_after_a_comparison_of_the_running_servers() {
+    run_without_harm([201_485, 204_643, 208_282].into_iter().flat_map(|seed| seeded_ends(seed..seed + 1)).collect());
+}
+
 #[test]
 fn outdated_node_without_quorum_is_stopped_before_the_last_members_return() {
     use ClusterAction::{AttemptStart, Isolate, Kill, Stop};

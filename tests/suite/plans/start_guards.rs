@@ -191,6 +191,24 @@ fn short_command_refuses_after_a_start_that_the_evidence_does_not_show() {
 }
 
 #[test]
+fn short_command_refuses_a_table_that_is_not_replicated() {
+    let starts_with = |file: &str| {
+        let host = FakeHost::new();
+        let start = host.start_of(Node { is_data_proven: true, ..host.node("db2", Condition::Down) });
+        host.write_state(UUID, 7, 0);
+        host.0.write(&format!("data/{file}"), "");
+        host.prints(&start.run.concat(), "STARTED")
+    };
+
+    for file in ["shop/orders.ibd", "shop/orders.TRG", "mysql/db.MAD", "mysql/slow_log.CSV", "sys/sys_config.MAD"] {
+        assert!(starts_with(file), "{file}");
+    }
+    for file in ["shop/visits.MYD", "shop/visits.MAD", "shop/visits.ARZ", "shop/visits.CSV"] {
+        assert!(!starts_with(file), "{file}");
+    }
+}
+
+#[test]
 fn unreplicated_rows_allow_only_a_start_by_ist() {
     let host = FakeHost::new();
     let joiner = Node { has_own_history: true, has_unreplicated_rows: true, ..host.node("db2", Condition::Down) };

@@ -98,8 +98,9 @@ fn port_in_use_document() -> Document {
 
 #[test]
 fn decisive_words_are_bold() {
-    let text =
-        Sandbox::new().run_at_root(&["samples/tls-untrusted-ca", "--brief", "--width=120", "--color=always"]).text();
+    let text = Sandbox::new()
+        .run_at_root(&["samples/tls-untrusted-ca/node1.log", "--brief", "--width=120", "--color=always"])
+        .text();
     assert!(text.contains("failed: \x1b[1munable to get local"), "{text}");
 }
 

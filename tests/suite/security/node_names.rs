@@ -136,7 +136,7 @@ fn name_from_a_file_is_replaced_whatever_its_words_are() {
 /// Returns the rows of the redacted Markdown report on these files, without directories, sizes and checksums.
 fn redacted_rows(sandbox: &Sandbox, files: impl Iterator<Item = (String, String)>) -> Vec<String> {
     open_in_page(&Vec::from_iter(files.map(|(name, text)| sandbox.write(&name, text))));
-    let directory = Regex::new(r"/[^\s`]*/|\b[0-9a-f]{12,64}\b|[0-9,.]+ (?:bytes|[kK]i?B)").expect("valid");
+    let directory = Regex::new(r"find -L \S+|/[^\s`]*/|\b[0-9a-f]{12,64}\b|[0-9,.]+ (?:bytes|[kK]i?B)").expect("valid");
     Vec::from_iter(download(0, "md", true).lines().map(|row| directory.replace_all(row, "").into_owned()))
 }
 

@@ -223,7 +223,7 @@ impl Operator {
         let serving = self.serving_nodes();
         let is_any_starting = (0..servers.len()).any(|node| self.cluster.state(node) == ServerState::Waiting);
 
-        match BTreeSet::from_iter(serving.iter().map(|&node| servers[node].component)).len() {
+        match self.cluster.primary_components().len() {
             0 => seqnos.len() + usize::from(is_any_starting) <= 1,
             1 => (seqnos.is_empty() && !is_any_starting) || 2 * serving.len() > servers.len(),
             _ => false,

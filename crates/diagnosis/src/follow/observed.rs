@@ -385,7 +385,7 @@ impl<'a> Observer<'a> {
         match effect {
             _ if is_down => Impact::ClusterDown,
             _ if is_split => Impact::SplitBrain,
-            Some(Effect::DataAtRisk) if out.is_empty() || !self.is_split_only_possible() => Impact::DataAtRisk,
+            Some(Effect::DataAtRisk) if out.is_empty() || !self.is_split_only_possible(open) => Impact::DataAtRisk,
             Some(_) if is_blocked => Impact::CommitsBlocked,
             _ if !out.is_empty() => Impact::NodeOut,
             Some(_) => Impact::ClientsFailing,
@@ -394,7 +394,12 @@ impl<'a> Observer<'a> {
     }
 
     /// Returns whether the only sign of a risk to the data is a `pc.bootstrap` without peers, which may all be dead.
-    fn is_split_only_possible(&self) -> bool {
+    fn is_split_only_possible(&self, open: &[&Diagnosis]) -> bool {
+        let mut risks = open.iter().filter(|found| found.effect == Some(Effect::DataAtRisk));
+        if !risks.all(|found| found.tags.contains(&Tag::Bootstrap)) {
+            return false;
+        }
+
         self.model.data_histories().iter().any(|(cluster, history)| {
             let is_risk_shown = history.nodes.iter().any(|node| history.risk(node).is_some());
             let is_forced = history.formations.last().is_some_and(|point| point.formation == Formation::Forced);

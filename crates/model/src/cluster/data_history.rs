@@ -272,6 +272,8 @@ pub enum LossCause {
 /// Evidence that is missing to rule out a loss.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Doubt {
+    /// An input that may be evidence was not read, or only in part.
+    UnreadInput,
     /// This node has stopped at an unknown position.
     UnknownPosition(String),
     /// This node may hold data that the cluster lacks, which only a comparison of rows can show.
@@ -360,7 +362,7 @@ impl Doubt {
             | Self::RanStandalone(node)
             | Self::UnexplainedPosition(node)
             | Self::MissingLog(node) => Some(node),
-            Self::UnknownMembers | Self::UnloggedPeriod | Self::DiscardedHistory => None,
+            Self::UnreadInput | Self::UnknownMembers | Self::UnloggedPeriod | Self::DiscardedHistory => None,
         }
     }
 }
@@ -468,6 +470,9 @@ impl ClusterModel<'_> {
             self.add_unlogged_split(&mut history);
         }
         self.add_discarded_history(&mut history);
+        if self.has_unread_input {
+            history.add_doubt(Doubt::UnreadInput);
+        }
         history.replaced_last_member = self.replaced_last_member(&history);
         history
     }
@@ -809,14 +814,15 @@ impl Replay<'_, '_> {
         }
     }
 
-    /// Returns whether the cluster may have more members than the replay has seen. It is assumed to have at least two.
+    /// Returns whether the cluster may have more members than the replay has seen. Without a list of its addresses, it is
+    /// assumed to have at least two data nodes.
     fn may_have_unseen_members(&self) -> bool {
         let largest_view = self.views.iter().map(|view| view.size).max().unwrap_or_default();
         let seen_count = self.nodes.len().max(largest_view);
 
         let logs = self.nodes.iter().flat_map(|node| &node.logs);
         let configured_count = logs.filter_map(|&log| self.model.logs[log].configured_member_count()).max();
-        if configured_count.unwrap_or_default().max(2) > seen_count {
+        if configured_count.map_or(self.nodes.len() < 2, |count| count.max(2) > seen_count) {
             return true;
         }
 

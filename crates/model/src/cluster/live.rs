@@ -86,8 +86,9 @@ pub struct Collection {
     pub state_file_modified: Option<i64>,
     /// The databases of users in the data directory or on the running server. `None` if the directory was not listed.
     pub user_databases: Option<Vec<String>>,
-    /// A table of a user has another engine than InnoDB. Galera replicates its rows only while an option says so.
-    pub has_other_engines: bool,
+    /// Whether a table of a user has another engine than InnoDB, whose rows Galera replicates only while an option says
+    /// so. `None` if the files of the tables were not listed.
+    pub has_other_engines: Option<bool>,
     pub storage: Storage,
 }
 

@@ -140,6 +140,7 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
 
     let missing_nodes = missing_node_refusals(&evidence);
     let may_lack_nodes = !missing_nodes.is_empty();
+    let lacks_only_size = evidence.cluster_size.is_none() && evidence.members.is_empty() && missing_nodes.len() == 1;
     refusals.extend(missing_nodes);
 
     let best = most_advanced_node(&evidence, &mut refusals);
@@ -150,6 +151,13 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
     let mut bootstrap = None;
     if let Some(best) = best {
         refusals.extend(evidence.nodes.iter().filter_map(|node| lost_data_refusal(node, best)));
+        if let [only] = &mut refusals[..]
+            && lacks_only_size
+            && evidence.nodes.len() > 1
+        {
+            only.doubt +=
+                &format!(". If it has only these {} nodes, {} has the newest data", evidence.nodes.len(), best.name);
+        }
         if refusals.is_empty() {
             match evidence.duplicates.iter().find(|copy| copy.original_node == best.name) {
                 Some(copy) => refusals.push(copy.refusal.clone()),
@@ -377,7 +385,7 @@ fn most_advanced_node<'a>(
     let are_all_positions_known = evidence.nodes.iter().all(|node| node.position.is_some());
 
     let Some(highest) = with_data.iter().map(|(_, position)| position.seqno).max() else {
-        if are_all_positions_known {
+        if are_all_positions_known && !evidence.nodes.is_empty() {
             refusals.push(Refusal::new("no node has any data".to_owned(), "a backup, or the correct data directories"));
         }
         return None;

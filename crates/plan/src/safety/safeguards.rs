@@ -311,7 +311,7 @@ impl<'a> Simulation<'a> {
         let joins_components = match step.action {
             Action::Wait => targets.iter().any(|node| node.condition == Condition::NonPrimary),
             Action::Start => is_on_arbitrator || step.precondition == Precondition::NoPrimaryComponent,
-            _ => can_reconnect(step) && is_partitioned && !is_on_stopped_nodes,
+            _ => step.restores_link || (can_reconnect(step) && is_partitioned && !is_on_stopped_nodes),
         };
         (joins_components && self.may_have_unseen_component && !self.has_bootstrapped)
             .then_some(Safeguard::CheckComponents)

@@ -103,7 +103,9 @@ impl Steps<'_> {
     /// Checks that no running server has writes which it would lose by connecting to the others.
     pub(crate) fn check_components(self) -> Step {
         let shell = self.cluster_shell();
-        let step = Step::new(Rejoin, Action::Inspect, "Compare the running servers, before they can reconnect.");
+        let text = "Compare the running servers, before they can reconnect. A garbd counts as Primary if the last 'New \
+                    COMPONENT' line of its log says so.";
+        let step = Step::new(Rejoin, Action::Inspect, text);
         let step = step.explained("One log does not show a primary component that somebody has formed elsewhere.");
         // A server that is still starting answers no query.
         let commands = shell.commands(Operation::IsActive).into_iter().chain([shell.sql(COMPONENT_QUERY)]);

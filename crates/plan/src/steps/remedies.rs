@@ -26,7 +26,7 @@ impl Steps<'_> {
         let precondition = if remedy.is_offline { Precondition::NodeStopped } else { Precondition::None };
         let unplaced =
             Step { paste: remedy.paste.clone(), precondition, repair, ..Step::new(stage, action, remedy.step.clone()) };
-        let unplaced = Step { installs: remedy.installs.clone(), ..unplaced };
+        let unplaced = Step { installs: remedy.installs.clone(), restores_link: remedy.restores_link, ..unplaced };
         let unplaced = self.naming_generated_file(unplaced, remedy).about(Subject::Remedy(remedy.as_repair().change));
 
         let has_commands = !remedy.run.is_empty() || !remedy.example.is_empty();

@@ -235,10 +235,12 @@ fn check_before_start(shell: &Shell, without: &[NodeId]) -> Vec<Command> {
 }
 
 impl ExpectedState {
-    /// Returns the commands that fail unless `grastate.dat` is readable and as expected, and the server has not run since.
+    /// Returns the commands that fail unless `grastate.dat` is readable and as expected, all tables are replicated, and
+    /// the server has not run since.
     pub(crate) fn tests(&self, shell: &Shell) -> Option<Vec<Command>> {
         let run = |operation, arguments: &str| shell.commands_with(operation, arguments, CommandValues::new()).pop();
-        let Self::Member { uuid, may_be_marked_safe, may_lack_state, unused_since } = self else {
+        let Self::Member { uuid, may_be_marked_safe, may_lack_state, may_have_other_engines, unused_since } = self
+        else {
             return Some(vec![run(Operation::TestStateFile, r#"test ! -s "$0""#)?]);
         };
 
@@ -246,15 +248,26 @@ impl ExpectedState {
         let flag = if *may_be_marked_safe { "" } else { ".*bootstrap: 0" };
         // With -z, the pattern spans the lines of the file.
         let state = format!("{}{flag}", uuid.as_deref().unwrap_or("0*[1-9a-f]"));
-        let of_file = if *may_lack_state {
-            run(Operation::TestStateFile, &format!(r#"test ! -s "$0" || grep -qzE "00000000-|{state}" "$0""#))
+        let (operation, arguments) = if *may_lack_state {
+            (Operation::TestStateFile, format!(r#"test ! -s "$0" || grep -qzE "00000000-|{state}" "$0""#))
         } else {
-            run(Operation::SearchStateFile, &format!("-qz 'uuid: *{state}'"))
-        }?;
+            (Operation::SearchStateFile, format!("-qz 'uuid: *{state}'"))
+        };
+
+        let mut lines = shell.lines(operation, &arguments, CommandValues::new());
+        if lines.is_empty() {
+            return None;
+        }
+        if *may_have_other_engines {
+            let mut of_tables = shell.lines(Operation::RequireReplicatedTables, "", CommandValues::new());
+            // One lookup of the data directory serves both tests.
+            of_tables.retain(|line| !lines.contains(line));
+            lines.extend(of_tables);
+        }
 
         let since = unused_since.filter(|_| shell.host.platform.manager.is_none()).map(journal_time);
         let of_journal = since.and_then(|since| run(Operation::RequireNoLaterStart, &since));
-        Some([of_file].into_iter().chain(of_journal).collect())
+        Some(Command::from_lines(&lines).into_iter().chain(of_journal).collect())
     }
 }
 

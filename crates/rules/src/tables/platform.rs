@@ -247,6 +247,8 @@ pub enum Operation {
     RequireNoConnection,
     /// Fails if a start of the server has succeeded since the time `{command}`.
     RequireNoLaterStart,
+    /// Fails if a database of a user has a table whose rows Galera does not replicate, and prints its files.
+    RequireReplicatedTables,
     /// Fails after [`Self::RecordDeletion`].
     RequireFirstDeletion,
     /// Creates the empty file `{marker}`.

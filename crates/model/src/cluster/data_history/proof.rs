@@ -57,7 +57,7 @@ impl<'a> ClusterModel<'a> {
     /// Returns whether the node may have rows that never got a seqno, although it has been a member with them.
     pub fn may_have_unreplicated_rows(&self, node: &NodeHistory<'_>) -> bool {
         let data = self.data_history_of(node.cluster).and_then(|history| history.node(node.name));
-        node.live.collection.is_some_and(|collection| collection.has_other_engines)
+        node.live.collection.is_some_and(|collection| collection.has_other_engines == Some(true))
             || data.is_some_and(|data| data.has_kept_local_run && !data.is_member)
     }
 
@@ -83,7 +83,8 @@ impl<'a> ClusterModel<'a> {
         let coverage = &self.coverage()[id.index()];
         let has_dropped_lines =
             coverage.last_suppression.is_some() && log.cluster_time(coverage.last_suppression) >= since;
-        !coverage.is_outdated && !has_dropped_lines && coverage.missing_rotations.is_empty() && !may_be_filtered(log)
+        let lacks_lines = has_dropped_lines || log.files.iter().any(|file| file.is_partly_read) || may_be_filtered(log);
+        !coverage.is_outdated && !lacks_lines && coverage.missing_rotations.is_empty()
     }
 
     /// Returns whether the log of a node begins before it left the cluster, and `peer` has run without interruption since it
