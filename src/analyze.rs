@@ -83,7 +83,7 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
         // Stream the JSON, which takes megabytes for a long log. Only the leak check and the pager need the whole
         // output in memory.
         if secrets.is_none() && options.output.format.selected() == OutputFormat::Json {
-            options.output.write(document, options.detail, std::io::stdout().lock())?;
+            options.output.write(document, options.detail, terminal::stdout())?;
             continue;
         }
         output.extend(options.output.cluster_heading(&document.cluster, number, analyses.len()).bytes());

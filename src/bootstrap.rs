@@ -1,7 +1,7 @@
 //! `galera-rca bootstrap`: reads state files and logs, and reports which node is safe to bootstrap or what information
 //! is missing to decide that. Its steps are the plan of `galera-rca runbook`.
 
-use std::io::{self, BufWriter, Write};
+use std::io::{BufWriter, Write};
 
 use anyhow::Result;
 use clap::Args;
@@ -60,7 +60,7 @@ pub(crate) fn run(options: &BootstrapArgs) -> Result<u8> {
     let (analysis, advice) = analyze(options)?;
     analysis.ensure_nodes_are_distinct()?;
 
-    let mut out = BufWriter::new(io::stdout().lock());
+    let mut out = BufWriter::new(terminal::stdout());
     match options.format.selected() {
         TextOrJson::Json => json::write(&mut out, &advice)?,
         TextOrJson::Text => bootstrap::write(&mut out, &advice, terminal::text_options(&options.terminal))?,
@@ -77,6 +77,6 @@ pub(crate) fn analyze(options: &BootstrapArgs) -> Result<(Analysis, BootstrapAns
         arguments.plan_and_query(&choices, |scanned, document, model| scanned.bootstrap(document, model))?;
 
     // An unreadable input may be that of the most advanced node, so it is an error even next to usable logs.
-    analysis.document.coverage.is_incomplete |= analysis.scanned.problems.iter().any(|problem| problem.is_fatal);
+    analysis.document.coverage.is_incomplete |= analysis.scanned.problems.iter().any(|problem| problem.is_fatal());
     Ok((analysis, answer))
 }

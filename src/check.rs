@@ -14,15 +14,15 @@ use clap::Args;
 use galera_rca_diagnosis::check::node_files::{CheckOptions, NodeOptionFiles};
 use galera_rca_document::Document;
 use galera_rca_host::host::{LocalHost, installed_server_series, read_local_tls_file};
-use galera_rca_host::probe::file::{self, CheckedFiles, CopiedFiles, LocalFiles};
+use galera_rca_host::probe::file::{CheckedFiles, CopiedFiles, LocalFiles};
 use galera_rca_host::probe::host_facts::gather_local;
 use galera_rca_host::probe::local_log;
-use galera_rca_input::{STDIN, roots};
+use galera_rca_input::{STDIN, open, read_head};
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_log::parse::version::Series;
 use galera_rca_model::event_log;
 use galera_rca_node::certificate::read_certificates;
-use galera_rca_node::configuration::load::{OPTION_FILES, OptionFileSource as _, load};
+use galera_rca_node::configuration::load::{OPTION_FILES, OptionFileSource as _, TOO_LARGE, load};
 use galera_rca_node::kind::{InputKind, detect_kind, is_snapshot};
 use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::tls::{TlsFile, TlsFileSet, csr};
@@ -165,7 +165,7 @@ pub(crate) fn run(options: &CheckArgs) -> Result<u8> {
     let analysis = analyze(options)?;
     destination::suggest(&analysis)?;
     if options.tls.request {
-        io::stdout().write_all(certificate_requests(&analysis.scanned)?.as_bytes())?;
+        terminal::stdout().write_all(certificate_requests(&analysis.scanned)?.as_bytes())?;
         return Ok(EXIT_OK);
     }
     if options.diff {
@@ -190,7 +190,7 @@ fn print_diff(document: &Document) -> io::Result<()> {
         terminal::print_message("no findings can be fixed by a patch; run without --diff to see all findings");
     }
     for patch in &document.corrections {
-        writeln!(io::stdout(), "{}", patch.diff.join("\n"))?;
+        writeln!(terminal::stdout(), "{}", patch.diff.join("\n"))?;
         if let Some(note) = patch.decisions_note() {
             terminal::print_message(&format!("{}: {note}", patch.node));
         }
@@ -260,18 +260,24 @@ impl CheckInputClassifier<'_, '_> {
         if path == Path::new(STDIN) {
             return self.feed(node, path, io::stdin());
         }
-        match detect_kind(&file::read_head(&path)) {
+        let head = read_head(&path);
+        let is_text = !head.trim_ascii().is_empty() && !head.contains(&0);
+        match detect_kind(&head) {
             _ if path.is_dir() => self.add_directory(node, path),
+            // The server would read such a file, whatever its text is.
+            _ if is_text && path.extension().is_some_and(|extension| extension == "cnf") => {
+                self.add_option_files(node, &[path]);
+            }
             InputKind::Configuration => self.add_option_files(node, &[path]),
             InputKind::Log => self.logs.add(node, path),
-            InputKind::Status if is_snapshot(&file::read_head(&path)) => self.logs.add(node, path),
+            InputKind::Status if is_snapshot(&head) => self.logs.add(node, path),
             InputKind::Pem => {
                 let reason = "the file is a certificate or a key; pass it with --cert, --key or --ca";
                 self.session.add_problem(SessionProblem::unreadable(&path.to_string_lossy(), reason));
             }
             InputKind::SavedState | InputKind::Status => {
-                let file = roots::open(&path).with_context(|| format!("cannot read {}", path.display()))?;
-                self.feed(node, path, file)?;
+                let reader = open(&path)?.reader;
+                self.feed(node, path, reader)?;
             }
         }
         Ok(())
@@ -304,7 +310,7 @@ impl CheckInputClassifier<'_, '_> {
         }
         self.add_option_files(node, &top_level);
         let is_log_or_snapshot = |head: &[u8]| first_timestamp_millis(head).is_some() || is_snapshot(head);
-        for log in others.into_iter().filter(|path| is_log_or_snapshot(&file::read_head(path))) {
+        for log in others.into_iter().filter(|path| is_log_or_snapshot(&read_head(path))) {
             self.logs.add(node, log);
         }
     }
@@ -317,6 +323,9 @@ impl CheckInputClassifier<'_, '_> {
         let dir = top_level.first().and_then(|path| path.parent()).unwrap_or(Path::new("")).to_path_buf();
         let configuration =
             if is_here { load(&CheckedFiles, &top_level) } else { load(&CopiedFiles { dir }, &top_level) };
+        if configuration.exceeds_limit {
+            return self.session.add_problem(SessionProblem::unreadable(&files[0].to_string_lossy(), TOO_LARGE));
+        }
         let host = is_here.then(|| gather_local(&NodeConfig::new(None, configuration.clone(), None)));
         self.session.node_files.configurations.push(NodeOptionFiles {
             node: node.map(str::to_owned),

@@ -2,7 +2,7 @@
 //! to the command line of the other commands.
 
 use std::ffi::OsString;
-use std::io::{self, Write};
+use std::io::Write;
 
 use anyhow::Result;
 use clap::Command;
@@ -102,7 +102,7 @@ pub(crate) fn run(parser: &Command) -> Result<u8> {
     }
     lines.push(String::new());
     lines.extend(format_settings(&settings));
-    let mut out = io::stdout().lock();
+    let mut out = crate::terminal::stdout();
     for line in lines {
         writeln!(out, "{}", printable(line.as_bytes()))?;
     }

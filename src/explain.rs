@@ -60,7 +60,7 @@ pub(crate) fn run(options: &ExplainArgs) -> Result<u8> {
         bail!("{path} is a file; use 'galera-rca analyze' for a whole log, or pipe single lines to this command");
     }
     let explanation = build_explanation(options)?;
-    let mut out = BufWriter::new(io::stdout().lock());
+    let mut out = BufWriter::new(terminal::stdout());
     let text_options = terminal::text_options(&options.terminal);
     match options.format.selected() {
         TextOrJson::Text if options.full => explain::print::write(&mut out, &explanation, text_options)?,

@@ -1,7 +1,7 @@
 //! `galera-rca incidents`: lists the incidents in the logs, with their totals. Also defines `--incident`, with which other
 //! commands select one of them.
 
-use std::io::{self, Write};
+use std::io::Write;
 use std::num::NonZeroUsize;
 
 use anyhow::Result;
@@ -99,7 +99,7 @@ pub(crate) fn run(options: &IncidentsArgs) -> Result<u8> {
     if format == ListFormat::Text {
         pager::show(&output)?
     } else {
-        io::stdout().lock().write_all(&output)?
+        terminal::stdout().write_all(&output)?
     }
     Ok(analysis.exit_status(false))
 }

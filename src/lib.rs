@@ -131,10 +131,10 @@ enum CliCommand {
     /// nodes, and certificates that are invalid or about to expire. Unlike 'galera-rca verify', it does not need a log
     /// or a diagnosis.
     Check(check::CheckArgs),
-    /// Confirm a diagnosis with read-only checks on this host.
+    /// Confirm a diagnosis with read-only checks on this host or over SSH.
     ///
     /// Analyzes the logs, and then confirms or rules out each diagnosis by running the checks that 'galera-rca analyze'
-    /// suggests. It lists the checks and asks for confirmation first. All checks are read-only, and none uses a shell.
+    /// suggests. It lists the checks and asks for confirmation first. All checks are read-only.
     Verify(verify::VerifyArgs),
     /// Determine which node is safe to bootstrap.
     ///
@@ -270,7 +270,8 @@ fn to_exit_code(result: anyhow::Result<u8>, is_plugin: bool) -> ExitCode {
             let _ = PluginState::Unknown.write_line(&mut io::stdout(), &format!("{error:#}").replace('\n', "; "));
             ExitCode::from(PluginState::Unknown.exit_status())
         }
-        Err(error) if is_broken_pipe(&error) => ExitCode::from(EXIT_OK),
+        // The command was cut short, so it has no result.
+        Err(error) if is_broken_pipe(&error) => ExitCode::from(EXIT_ERROR),
         Err(error) if error.is::<logs::NoInputError>() => {
             let _ = help::shorten(command()).print_help();
             ExitCode::from(EXIT_ERROR)
@@ -282,7 +283,7 @@ fn to_exit_code(result: anyhow::Result<u8>, is_plugin: bool) -> ExitCode {
     }
 }
 
-/// Returns whether the reader of the output has closed the pipe, as `head` does. That is not a failure.
+/// Returns whether the reader of the output has closed the pipe, as `head` does. That needs no message.
 fn is_broken_pipe(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| {
         let io = cause.downcast_ref::<io::Error>().map(io::Error::kind);

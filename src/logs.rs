@@ -16,9 +16,8 @@ use clap::{Args, ValueEnum};
 use galera_rca_diagnosis::inputs::{AnalysisOptions, Detail};
 use galera_rca_document::Document;
 use galera_rca_host::host::LocalHost;
-use galera_rca_host::probe::file;
 use galera_rca_host::probe::liveness;
-use galera_rca_input::{LogSource, STDIN, is_stream, open, read_small_file, with_whole_directories};
+use galera_rca_input::{LogSource, STDIN, is_stream, open, read_head, read_small_file, with_whole_directories};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::event_log::{self, EventLimits};
 use galera_rca_model::platform::{PlatformChoice, choose_platform};
@@ -228,7 +227,7 @@ impl InputArgs {
     fn feed_state_files(&mut self, session: &mut Session<'_>) {
         let mut fed = BTreeMap::new();
         for (node, path) in self.take_inputs() {
-            let (source, head) = (path.display().to_string(), file::read_head(&path));
+            let (source, head) = (path.display().to_string(), read_head(&path));
             if !is_state_file(&head) {
                 if path.ends_with(GRASTATE_FILE_NAME) {
                     let reason = "the file is damaged or unreadable; copy it again from the node";
@@ -292,7 +291,7 @@ impl InputArgs {
         let is_small = self.is_small();
         self.inputs = with_whole_directories(&self.inputs);
         self.feed_state_files(session);
-        self.feed_matching(session, |path| is_snapshot(&file::read_head(path)));
+        self.feed_matching(session, |path| is_snapshot(&read_head(path)));
         threads::request(self.threads);
         let threads = if self.threads.is_none() && is_small { 1 } else { threads::count() };
         let progress = Progress::new("reading");
@@ -379,7 +378,7 @@ impl AnalysisArgs {
         let started = SystemTime::now();
         let whole_logs = Self { since: None, until: None, ..self.clone() };
         let (mut scanned, table) = whole_logs.scan_inputs(event_log::DIAGNOSIS_LIMITS, InputArgs::or_local_log)?;
-        ensure!(scanned.problems.iter().all(|problem| !problem.is_fatal), "an input could not be read");
+        ensure!(scanned.problems.iter().all(|problem| !problem.is_fatal()), "an input could not be read");
 
         scanned.choices.clone_from(choices);
         self.add_options_and_probes(&mut scanned, started);

@@ -97,7 +97,7 @@ impl OutputArgs {
         Ok(if self.format.selected() == OutputFormat::Text {
             pager::show(rendered)
         } else {
-            io::stdout().lock().write_all(rendered)
+            terminal::stdout().write_all(rendered)
         }?)
     }
 

@@ -9,13 +9,13 @@ use std::ffi::{CString, OsStr, OsString};
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Read, Write};
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail, ensure};
-use rustix::fs::{AtFlags, FileType, Mode, OFlags, Stat};
-use rustix::fs::{fstat, mkdirat, open, openat, readlinkat, renameat, unlinkat};
+use rustix::fs::{AtFlags, CWD, FileType, Mode, OFlags, Stat};
+use rustix::fs::{fstat, linkat, mkdirat, open, openat, readlinkat, renameat, unlinkat};
 use rustix::io::Errno;
 use rustix::process::geteuid;
 
@@ -38,7 +38,7 @@ pub(crate) enum FileVisibility {
 }
 
 /// A file that is being written. It appears under its final name only when finished, and leaves nothing behind if it is
-/// dropped earlier.
+/// dropped earlier. On Linux it has no name until then, so that a signal leaves nothing behind either.
 pub(crate) struct OutputFile {
     file: File,
     path: PathBuf,
@@ -50,6 +50,8 @@ pub(crate) struct OutputFile {
 struct PendingRename {
     directory: OwnedFd,
     temp_name: OsString,
+    /// Whether the file has `temp_name` yet.
+    is_linked: bool,
     final_name: OsString,
 }
 
@@ -77,7 +79,13 @@ impl OutputFile {
 
     /// Renames the file to its final name without syncing it. This is for files that are easy to regenerate.
     pub(crate) fn finish_without_sync(&mut self) -> Result<()> {
-        let Some(pending) = &self.pending else { return Ok(()) };
+        let Some(pending) = &mut self.pending else { return Ok(()) };
+        // Only a rename can replace an existing file.
+        if !pending.is_linked {
+            linkat(CWD, descriptor_path(&self.file), &pending.directory, &pending.temp_name, AtFlags::SYMLINK_FOLLOW)
+                .map_err(|error| write_error(&self.path, &error.into()))?;
+            pending.is_linked = true;
+        }
         renameat(&pending.directory, &pending.temp_name, &pending.directory, &pending.final_name)
             .map_err(|error| write_error(&self.path, &error.into()))?;
         self.pending = None;
@@ -100,7 +108,7 @@ impl Write for OutputFile {
 
 impl Drop for OutputFile {
     fn drop(&mut self) {
-        if let Some(pending) = &self.pending {
+        if let Some(pending) = self.pending.as_ref().filter(|pending| pending.is_linked) {
             let _ = unlinkat(&pending.directory, &pending.temp_name, AtFlags::empty());
         }
     }
@@ -187,6 +195,11 @@ pub(crate) fn create_directory(path: &Path) -> Result<()> {
         .map_err(|error| anyhow!("cannot create directory {}: {error:#}", path.display()))
 }
 
+/// Returns whether `error` says that a file cannot grow, which reading an input never causes.
+pub(crate) fn is_out_of_space(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)
+}
+
 /// Adds the path to an error and flattens its cause to text. A broken pipe here must be reported, and not mistaken for
 /// a closed standard output, which is ignored.
 fn write_error(path: &Path, error: &anyhow::Error) -> anyhow::Error {
@@ -237,8 +250,28 @@ fn open_destination(path: &Path, visibility: FileVisibility, flags: OFlags) -> R
     }
     let temp_name = OsString::from(format!(".galera-rca-{:016x}", RandomState::new().hash_one(std::process::id())));
     let create_flags = OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    let file = openat(&directory, &temp_name, create_flags, Mode::from_raw_mode(mode))?.into();
-    Ok((file, Some(PendingRename { directory, temp_name, final_name: name })))
+    let (file, is_linked) = match create_unnamed(&directory, Mode::from_raw_mode(mode)) {
+        Some(file) => (file, false),
+        None => (openat(&directory, &temp_name, create_flags, Mode::from_raw_mode(mode))?.into(), true),
+    };
+    Ok((file, Some(PendingRename { directory, temp_name, is_linked, final_name: name })))
+}
+
+/// Creates a file without a name in `directory`. Returns `None` if its file system cannot do that, or if the file could not
+/// be given a name later.
+#[cfg(target_os = "linux")]
+fn create_unnamed(directory: &OwnedFd, mode: Mode) -> Option<File> {
+    let file = openat(directory, ".", OFlags::WRONLY | OFlags::TMPFILE | OFlags::CLOEXEC, mode).ok()?.into();
+    descriptor_path(&file).exists().then_some(file)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn create_unnamed(_: &OwnedFd, _: Mode) -> Option<File> {
+    None
+}
+
+fn descriptor_path(file: &File) -> PathBuf {
+    format!("/proc/self/fd/{}", file.as_raw_fd()).into()
 }
 
 /// Resolves `path` one component at a time and reports what exists at its end. Follows only symlinks that belong to
@@ -414,7 +447,6 @@ mod tests {
     #[test]
     fn proc_descriptor_is_written_to() {
         use std::io::Read;
-        use std::os::fd::AsRawFd;
 
         let (mut reader, writer) = io::pipe().expect("a pipe");
         assert_eq!(write(Path::new(&format!("/proc/self/fd/{}", writer.as_raw_fd()))), Ok(()));

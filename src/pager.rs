@@ -27,7 +27,7 @@ pub(crate) fn show(text: &[u8]) -> io::Result<()> {
     if is_enabled && exceeds_terminal_height(text) && run_pager(pager, text).unwrap_or(false) {
         return Ok(());
     }
-    io::stdout().lock().write_all(text)
+    crate::terminal::stdout().write_all(text)
 }
 
 fn exceeds_terminal_height(text: &[u8]) -> bool {

@@ -127,9 +127,8 @@ pub(crate) fn run(options: &RedactArgs) -> Result<u8> {
     if collected.iter().any(collection::NodeFile::is_snapshot) {
         terminal::print_message("only logs are printed; use --output DIR to include the server snapshots");
     }
-    let out = io::stdout();
-    let is_terminal = out.is_terminal();
-    let mut out = BufWriter::new(out.lock());
+    let is_terminal = io::stdout().is_terminal();
+    let mut out = BufWriter::new(terminal::stdout());
     for log in logs {
         write_redacted_log(log, &redactor, is_terminal, &mut out)?;
     }
@@ -140,7 +139,7 @@ pub(crate) fn run(options: &RedactArgs) -> Result<u8> {
 
 /// Prints the inputs with the original values in place of their pseudonyms, and returns the exit status.
 fn restore(inputs: &[PathBuf], mut restorer: Restorer<'_>) -> Result<u8> {
-    let (mut out, mut status) = (io::stdout().lock(), EXIT_OK);
+    let (mut out, mut status) = (terminal::stdout(), EXIT_OK);
     for path in inputs {
         let reader = match open(path) {
             Ok(opened) => BufReader::new(opened.reader),
@@ -152,7 +151,7 @@ fn restore(inputs: &[PathBuf], mut restorer: Restorer<'_>) -> Result<u8> {
         };
         for line in reader.split(b'\n') {
             let line = restorer.restore(&line.with_context(|| format!("cannot read {}", path.display()))?);
-            if out.is_terminal() {
+            if io::stdout().is_terminal() {
                 out.write_all(printable(line.trim_ascii_end()).as_bytes())?;
             } else {
                 out.write_all(&line)?;

@@ -139,7 +139,7 @@ fn print(output: &[u8], format: RunbookFormat) -> io::Result<()> {
     if matches!(format, RunbookFormat::Text) {
         crate::pager::show(output)
     } else {
-        io::stdout().lock().write_all(output)
+        terminal::stdout().write_all(output)
     }
 }
 

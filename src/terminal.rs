@@ -63,6 +63,29 @@ pub(crate) fn text_options(terminal: &TerminalArgs) -> text::TextOptions {
     text::TextOptions { width: width.clamp(20, 1000), color }
 }
 
+/// Standard output for the result of a command. If the reader closes the pipe, as `head` does, the rest is discarded, so
+/// that the command still ends with the exit status of its result.
+pub(crate) struct ResultOutput(io::StdoutLock<'static>);
+
+/// Locks standard output for the result of a command.
+pub(crate) fn stdout() -> ResultOutput {
+    ResultOutput(io::stdout().lock())
+}
+
+impl Write for ResultOutput {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        unless_closed(self.0.write(bytes), bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        unless_closed(self.0.flush(), ())
+    }
+}
+
+fn unless_closed<T>(result: io::Result<T>, if_closed: T) -> io::Result<T> {
+    result.or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(if_closed) } else { Err(error) })
+}
+
 /// Prints a message on standard error, with the program name before each line.
 pub(crate) fn print_message(message: &str) {
     write_stderr_lines(message, "galera-rca: ");

@@ -1,7 +1,7 @@
 //! `galera-rca timeline`: prints the history of the cluster in time order, with one column for each node.
 
 use std::collections::BTreeSet;
-use std::io::{self, Write};
+use std::io::Write;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
@@ -116,6 +116,6 @@ pub(crate) fn run(options: &TimelineArgs) -> Result<u8> {
     if let Some(redaction) = redaction {
         redaction.finish(&output)?;
     }
-    io::stdout().lock().write_all(&output)?;
+    terminal::stdout().write_all(&output)?;
     Ok(analysis.exit_status(false))
 }

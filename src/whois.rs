@@ -1,6 +1,6 @@
 //! `galera-rca whois`: prints everything that the logs reveal about the node with a given name, UUID or address.
 
-use std::io::{self, BufWriter, Write};
+use std::io::{BufWriter, Write};
 use std::net::Ipv6Addr;
 
 use anyhow::Result;
@@ -53,7 +53,7 @@ pub(crate) fn run(options: &WhoisArgs) -> Result<u8> {
         InputArgs::or_local_log,
         |_, _, model| build(model, &normalize_query(&options.who)),
     )?;
-    let mut out = BufWriter::new(io::stdout().lock());
+    let mut out = BufWriter::new(terminal::stdout());
     match options.format.selected() {
         RowsFormat::Text => whois::write_text(&mut out, &result, terminal::text_options(&options.terminal))?,
         RowsFormat::Json => json::write(&mut out, &result)?,

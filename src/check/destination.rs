@@ -1,7 +1,7 @@
 //! `galera-rca check FILE --as PATH`: checks a file as if it were at its destination, and prints the faults that it would
 //! add.
 
-use std::io::{self, Write};
+use std::io::Write;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -76,7 +76,7 @@ pub(super) fn run(options: &CheckArgs, destination: &Destination) -> Result<u8> 
         },
         |scanned, _, model| assess(scanned, model, destination, file, [key, ca_file]),
     )?;
-    ensure!(analysis.scanned.problems.iter().all(|problem| !problem.is_fatal), "an input could not be read");
+    ensure!(analysis.scanned.problems.iter().all(|problem| !problem.is_fatal()), "an input could not be read");
 
     let mut assessment = assessment?;
     assessment.added.retain(|finding| !options.analysis.ignore.ignored_rules.iter().any(|id| id == finding.check_id));
@@ -194,7 +194,7 @@ fn print(assessment: &Assessment, options: &CheckArgs, destination: &Destination
     let others = if destination.node.is_none() { ", and the other nodes" } else { "" };
     lines.push(format!("NOTE      Not checked: the owner and the mode of the file{others}."));
 
-    let mut out = io::stdout().lock();
+    let mut out = crate::terminal::stdout();
     for line in lines {
         writeln!(out, "{}", sanitize(&line))?;
     }

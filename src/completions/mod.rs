@@ -7,7 +7,7 @@
 mod values;
 
 use std::ffi::OsString;
-use std::io::{self, Write};
+use std::io::Write;
 
 use anyhow::Result;
 use clap::{Args, Command, ValueEnum};
@@ -43,7 +43,7 @@ pub(crate) fn run(options: &CompletionsArgs) -> Result<u8> {
         CompletionShell::Zsh => include_str!("galera-rca.zsh"),
         CompletionShell::Fish => include_str!("galera-rca.fish"),
     };
-    io::stdout().write_all(script.as_bytes())?;
+    crate::terminal::stdout().write_all(script.as_bytes())?;
     Ok(EXIT_OK)
 }
 
@@ -59,7 +59,7 @@ pub(crate) fn complete(line: &str, parser: Command) -> Result<u8> {
         preceding.len(),
         current_dir.as_deref(),
     );
-    let mut out = io::stdout().lock();
+    let mut out = crate::terminal::stdout();
     for candidate in candidates.unwrap_or_default() {
         let word = candidate.get_value().to_string_lossy();
         let is_printable = !word.contains(char::is_control) && printable(word.as_bytes()) == word;

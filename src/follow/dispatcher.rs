@@ -78,7 +78,7 @@ impl EventDispatcher {
             out.flush()
         };
         match self.status_board.as_ref().map_or_else(print, |board| board.bars.suspend(print)) {
-            Err(error) if error.kind() == io::ErrorKind::BrokenPipe && self.has_other_consumers() => {
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
                 self.is_stdout_closed = true;
                 Ok(())
             }
@@ -86,6 +86,11 @@ impl EventDispatcher {
             Err(error) if error.kind() == io::ErrorKind::StorageFull && self.has_other_consumers() => Ok(()),
             result => Ok(result?),
         }
+    }
+
+    /// Returns whether the reader has closed standard output, and nothing else receives the events.
+    pub(crate) fn has_lost_all_consumers(&self) -> bool {
+        self.is_stdout_closed && !self.has_other_consumers()
     }
 
     /// Updates the status lines and the metrics. `lines` and `gaps` are the totals of lines read and of gaps in the

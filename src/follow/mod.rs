@@ -234,7 +234,7 @@ fn run_loop(follower: &mut LogFollower<'_>, options: &FollowArgs, watcher: &Chan
         if follower.should_exit() {
             break Some(if follower.exit_condition == Some(ExitCondition::Synced) { EXIT_OK } else { EXIT_FINDINGS });
         }
-        if stop.load(Ordering::Relaxed) || follower.has_ended() {
+        if stop.load(Ordering::Relaxed) || follower.has_ended() || follower.dispatcher.has_lost_all_consumers() {
             break None;
         }
         if deadline.is_some_and(|deadline| Instant::now() >= deadline) {

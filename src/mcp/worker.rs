@@ -10,7 +10,6 @@ use std::slice::from_ref;
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Command};
 use galera_rca_bundle::redact::{AmbiguousName, Redactor};
-use galera_rca_host::probe::file;
 use galera_rca_input::{STDIN, roots};
 use galera_rca_plan::OperatorChoices;
 use galera_rca_plan::procedure::without_evidence;
@@ -306,7 +305,7 @@ impl ToolRunner<'_> {
                 redactor.add_explicit_files(reading, document);
                 let certificates = document.inputs.iter().filter(|input| input.format == "PEM");
                 for input in certificates {
-                    redactor.learn_from_tls_file(&input.name, &file::read_head(Path::new(&input.name)));
+                    redactor.learn_from_tls_file(&input.name, &galera_rca_input::read_head(Path::new(&input.name)));
                 }
             }
             self.install_redactor(redactor)?;

@@ -1,6 +1,6 @@
 //! Draws on the terminal's alternate screen in raw mode, and restores the terminal however the process ends.
 //!
-//! A destructor is not enough, because release builds abort on a panic and signals do not unwind. A panic hook, a
+//! A destructor is not enough, because signals do not unwind and a panic prints before it runs. A panic hook, a
 //! signal thread and a guard process cover those cases.
 
 use std::io::{self, Write};

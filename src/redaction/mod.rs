@@ -12,6 +12,7 @@ mod two_pass;
 use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
+use crate::output::is_out_of_space;
 use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 use galera_rca_bundle::gather;
@@ -216,9 +217,18 @@ fn scan_log_lines(
     let is_piped = is_stream(path);
     let mut problem = None;
     let copy = if is_piped {
-        let mut copy = tempfile::tempfile().context("cannot create a temporary file for standard input")?;
-        let mut reader = open(path)?.reader;
-        problem = io::copy(&mut reader, &mut copy).err().map(|error| InputProblem::from_io(path, &error));
+        let cannot_copy = || {
+            let directory = std::env::temp_dir();
+            format!(
+                "cannot copy the input to a temporary file in {}; set TMPDIR to a directory with room for it",
+                directory.display()
+            )
+        };
+        let mut copy = tempfile::tempfile().with_context(cannot_copy)?;
+        match io::copy(&mut open(path)?.reader, &mut copy) {
+            Err(error) if is_out_of_space(&error) => return Err(error).with_context(cannot_copy),
+            result => problem = result.err().map(|error| InputProblem::from_io(path, &error)),
+        }
         copy.rewind()?;
         Some(copy)
     } else {

@@ -27,6 +27,7 @@ use super::archive::{ArchiveFormat, Content, Entry};
 use super::{ensure_is_new, ensure_no_leaks, visibility_of};
 use crate::logs::{Analysis, AnalysisArgs, InputArgs};
 use crate::output::OutputFile;
+use crate::output::is_out_of_space;
 use crate::progress::Progress;
 use crate::redaction::collection::{NodeFile, NodeFiles, assign_output_paths};
 
@@ -248,11 +249,6 @@ fn copy_file<'a>(
     let removed = file.write_shared(redactor, progress, &mut out)?;
     out.flush()?;
     Ok((Content::FileRange(temporary, start..out.stream_position()?), removed))
-}
-
-/// Returns whether `error` says that a file cannot grow, which reading an input never causes.
-fn is_out_of_space(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)
 }
 
 fn temporary_file_error(error: &io::Error) -> anyhow::Error {

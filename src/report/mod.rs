@@ -6,7 +6,7 @@ pub(crate) mod bundle;
 mod files;
 
 use std::collections::BTreeSet;
-use std::io::{self, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
@@ -174,7 +174,7 @@ fn write_cluster(
         let rendered = report_format.render(&ticket)?;
         ensure_no_leaks(redactor.as_ref(), &rendered, path)?;
         if is_stdout(path) {
-            io::stdout().write_all(&rendered)?;
+            terminal::stdout().write_all(&rendered)?;
         } else {
             ensure_is_new(path)?;
             write_atomically(path, &rendered, visibility_of(&ticket))?;
@@ -188,15 +188,15 @@ fn write_cluster(
     let redaction_note =
         if redactor.is_some() { "names and addresses are redacted" } else { "the report is not redacted" };
     if let Some(path) = default_path {
-        writeln!(io::stdout(), "wrote {}; {redaction_note}", path.display())?;
+        writeln!(terminal::stdout(), "wrote {}; {redaction_note}", path.display())?;
     }
     if let Some((path, format)) = bundle {
         ensure_is_new(path)?;
         let is_complete = bundle::write(path, *format, &ticket, node_files, redactor.as_ref())?;
         if !output.as_deref().is_some_and(is_stdout) {
-            writeln!(io::stdout(), "wrote {}; {redaction_note}", path.display())?;
+            writeln!(terminal::stdout(), "wrote {}; {redaction_note}", path.display())?;
             writeln!(
-                io::stdout(),
+                terminal::stdout(),
                 "review it before you send it; its {} lists what it has and lacks",
                 index::FILE_NAME
             )?;

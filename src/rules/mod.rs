@@ -1,7 +1,7 @@
 //! `galera-rca rules`: subcommands that list, show, lint, test and export the rules, for people who read or write them.
 
 use std::collections::BTreeSet;
-use std::io::{self, BufWriter, Write};
+use std::io::{BufWriter, Write};
 use std::path::PathBuf;
 
 use anyhow::{Result, bail};
@@ -111,7 +111,7 @@ pub(crate) enum SchemaKind {
 
 /// Runs the selected subcommand and returns its exit status.
 pub(crate) fn run(options: &RulesArgs) -> Result<u8> {
-    let mut out = BufWriter::new(io::stdout().lock());
+    let mut out = BufWriter::new(crate::terminal::stdout());
     let status = match &options.command {
         RulesCommand::List { rules, area } => {
             list_rules(&mut out, &load_rule_sources(rules)?, &*load_stall_rules(rules)?, area.as_deref())?

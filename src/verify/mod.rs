@@ -194,7 +194,7 @@ fn run_commands(
 fn ask_for_consent(options: &VerifyArgs, plan_text: &[u8], has_probes: bool) -> Result<bool> {
     let must_ask = has_probes && !options.yes;
     if options.dry_run || (must_ask && !can_prompt()) {
-        io::stdout().lock().write_all(plan_text)?;
+        terminal::stdout().write_all(plan_text)?;
         if !options.dry_run {
             terminal::print_message(
                 "no checks were run because there is no terminal to ask for confirmation; use --yes to run them",

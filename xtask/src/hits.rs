@@ -67,7 +67,7 @@ fn collect_matches(scanner: &Scanner, case: PathBuf, matched: &mut BTreeSet<Matc
     for problem in &scanned.problems {
         print_message(&problem.text);
     }
-    !scanned.problems.iter().any(|problem| problem.is_fatal)
+    !scanned.problems.iter().any(|problem| problem.is_fatal())
 }
 
 /// Prints the unmatched rules and a summary. Returns how many of those rules also lack a sourced example.

@@ -153,6 +153,9 @@ pub struct Document {
     /// The availability and other totals over all incidents. Absent without timestamps, and with `--incident`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub totals: Option<incident::IncidentTotals>,
+    /// If the logs are from several clusters, `totals` is about the first, and these are about the others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_totals: Vec<incident::IncidentTotals>,
     /// The cluster history merged from all logs: server runs, views, state transfers and inconsistency votes.
     pub history: ClusterHistory,
     /// Which node to bootstrap the cluster from. Present only if state files were found next to the logs, in a
@@ -841,6 +844,7 @@ impl Document {
             incidents: Vec::new(),
             selected_incident: None,
             totals: None,
+            other_totals: Vec::new(),
             history: ClusterHistory::default(),
             bootstrap: None,
             comparison: None,

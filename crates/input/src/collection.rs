@@ -26,6 +26,14 @@ pub(super) type FirstTimestampFn<'a> = &'a dyn Fn(&[u8]) -> Option<i64>;
 /// Pod descriptions are no longer parsed once a collection has this many pod events and terminations.
 const MAX_POD_EVENTS: usize = 20_000;
 
+/// Limits the logs and the other node files of one directory or archive, or among the arguments. One node has a few dozen.
+pub(super) const MAX_NODE_FILES: usize = 10_000;
+
+/// Returns the problem of a directory or archive that exceeds [`MAX_NODE_FILES`].
+pub(super) fn too_many_node_files(path: &Path) -> InputProblem {
+    InputProblem::TooManyFiles { path: path.to_path_buf(), what: "logs and node files", limit: MAX_NODE_FILES }
+}
+
 /// Two files that agree in this many bytes at their start are from the same log.
 const START_BYTES: usize = 8 << 10;
 
@@ -91,16 +99,28 @@ impl<'a> FileCollection<'a> {
         } else {
             collection.add_archive(root);
         }
-        collection.remove_files_of_collection_tools();
+        if !collection.is_over_limit() {
+            collection.remove_files_of_collection_tools();
+        }
 
         for archive in archives {
+            if collection.is_over_limit() {
+                break;
+            }
             let inner = Self::scan(&archive, first_timestamp);
             collection.items.extend(inner.items);
             collection.own_reports.extend(inner.own_reports);
             collection.skipped_files += inner.skipped_files;
             collection.problems.extend(inner.problems);
         }
+        if collection.is_over_limit() {
+            (collection.items, collection.problems) = (Vec::new(), vec![too_many_node_files(root)]);
+        }
         collection
+    }
+
+    fn is_over_limit(&self) -> bool {
+        self.items.len() > MAX_NODE_FILES
     }
 
     /// Removes the files that only resemble server logs, next to the real ones that a tool has collected.
@@ -132,6 +152,9 @@ impl<'a> FileCollection<'a> {
 
         let mut archives = Vec::new();
         for path in listing.files {
+            if self.is_over_limit() {
+                break;
+            }
             // A download can lose its extension, but examining every file of a deep directory twice is too slow.
             let may_be_archive = archive::has_archive_name(&file_name(&path)) || path.parent() == Some(root);
             if !layout::should_sniff(&relative_name(root, &path)) {

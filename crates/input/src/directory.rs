@@ -20,6 +20,9 @@ const DATADIR_MARKERS: &[&str] =
 /// Extensions of the table files in a database directory.
 const TABLE_FILE_EXTENSIONS: &[&str] = &["ibd", "frm", "myd", "myi", "mai", "mad", "csm", "trg", "sdi"];
 
+/// Limits the files below a directory, of which each is opened. A `sos report` has a tenth of that.
+const MAX_LISTED_FILES: usize = 200_000;
+
 /// The result of listing a directory recursively.
 #[derive(Debug, Default)]
 pub(super) struct DirectoryListing {
@@ -77,6 +80,11 @@ pub(super) fn list(root: &Path) -> DirectoryListing {
     let mut pending_dirs = vec![root.to_path_buf()];
     while let Some(dir) = pending_dirs.pop() {
         match sorted_entries(&dir) {
+            Ok(entries) if listing.files.len() + entries.len() > MAX_LISTED_FILES && !is_database_dir(&entries) => {
+                let problem =
+                    InputProblem::TooManyFiles { path: root.to_path_buf(), what: "files", limit: MAX_LISTED_FILES };
+                return DirectoryListing { problems: vec![problem], ..DirectoryListing::default() };
+            }
             Err(error) => listing.problems.push(InputProblem::from_io(&dir, &error)),
             Ok(entries) if dir != root && is_database_dir(&entries) => listing.skipped_dirs += 1,
             Ok(entries) => {

@@ -52,7 +52,7 @@ pub use discover::{DiscoveredInputs, FoundFiles, discover, discover_all};
 pub use excerpt::{Checksum, NumberedLine, checksum, checksum_reader, read_line_ranges};
 pub use galera_rca_log::file_name::rotation_number;
 pub use node_dir::NodeDir;
-pub use open::{OpenedInput, is_stream, open, open_file, read_head_and_tail, read_small_file};
+pub use open::{OpenedInput, is_stream, open, open_file, read_head, read_head_and_tail, read_small_file};
 pub use problem::{InputProblem, STDIN, SourceError};
 pub use reverse_search::{LineStart, find_last_line_with, read_bytes_at};
 pub use rotation_group::with_rotated_files;

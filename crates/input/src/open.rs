@@ -7,7 +7,7 @@ use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
+use galera_rca_node::kind::{self, BYTE_ORDER_MARK, MAX_SMALL_FILE_BYTES};
 
 use super::content::{self, CompressionFormat, NonTextContent};
 use super::problem::{InputProblem, STDIN, SourceError};
@@ -29,6 +29,13 @@ pub struct OpenedInput {
     pub is_utf16: bool,
     /// The stored size, for progress reporting. `None` for pipes, standard input and archive entries.
     pub bytes_on_disk: Option<u64>,
+}
+
+impl OpenedInput {
+    /// Returns the text, after a byte order mark if it is stored as UTF-16. The server refuses an option file with either.
+    fn with_mark(self) -> impl Read {
+        (if self.is_utf16 { BYTE_ORDER_MARK } else { "" }).as_bytes().chain(self.reader)
+    }
 }
 
 /// Opens a file, an archive entry, a named pipe, or standard input for `-`, and decompresses it if necessary.
@@ -57,7 +64,17 @@ pub fn open(path: &Path) -> Result<OpenedInput, SourceError> {
 /// # Errors
 /// Fails like [`open`], or if reading fails.
 pub fn read_small_file(path: &Path) -> Result<Vec<u8>, SourceError> {
-    read_without_padding(open(path)?.reader).map_err(|error| InputProblem::from_io(path, &error))
+    read_without_padding(open(path)?.with_mark()).map_err(|error| InputProblem::from_io(path, &error))
+}
+
+/// Returns enough of an uncompressed regular file to detect its kind. Returns no bytes for any other input.
+pub fn read_head(path: &Path) -> Vec<u8> {
+    match path.is_file().then(|| open(path)) {
+        Some(Ok(opened)) if opened.compression == CompressionFormat::Plain => {
+            read_up_to(&mut opened.with_mark(), kind::SNIFF_BYTES).0
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Returns the first `length` bytes of a file and at most the last `length` bytes of the rest, decompressed. A
@@ -129,7 +146,8 @@ pub(super) fn open_stream(
         (head, raw)
     } else {
         let joined = Box::new(HeadReplayReader { head, head_offset: 0, rest: raw });
-        let mut plain = decoder::decode(compression, joined).map_err(|error| InputProblem::from_io(path, &error))?;
+        let mut plain =
+            decoder::decode_text(compression, joined).map_err(|error| InputProblem::from_io(path, &error))?;
         (StreamHead::read(&mut plain), plain)
     };
     let utf16_order = content::utf16_is_little_endian(&head.bytes);

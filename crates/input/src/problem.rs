@@ -75,11 +75,18 @@ pub enum InputProblem {
     /// Decompression exceeded a memory or size limit, typically because of a very large dictionary or window. `after`
     /// is the number of bytes that were decompressed.
     #[error(
-        "{}: needs too much memory to decompress ({cause}); only the first {after} bytes were analyzed; \
+        "{}: exceeds a limit of decompression ({cause}); only the first {after} bytes were analyzed; \
          decompress it first with xz -dk FILE or zstd -d --long=31 FILE",
         display_path(path)
     )]
     DecompressionLimit { path: PathBuf, after: u64, cause: String },
+
+    /// A directory, an archive or the list of arguments has more of `what` than the `limit`. None of them is read.
+    #[error(
+        "{}: more than {limit} {what}, which is the limit, so none was read; pass only those of one incident",
+        display_path(path)
+    )]
+    TooManyFiles { path: PathBuf, what: &'static str, limit: usize },
 
     /// An archive entry was rejected; `why` gives the reason.
     #[error("{}: skipped the entry {entry}: {why}; the other entries were analyzed", display_path(path))]
@@ -143,6 +150,7 @@ impl InputProblem {
                 | Self::Binary { .. }
                 | Self::WideText { .. }
                 | Self::NoLogInDirectory { .. }
+                | Self::TooManyFiles { .. }
                 | Self::DamagedStateFile { .. }
                 | Self::TruncatedCompressed { after: 0, .. }
                 | Self::DamagedCompressed { after: 0, .. }
@@ -179,6 +187,7 @@ impl InputProblem {
             | Self::TruncatedCompressed { path, .. }
             | Self::DamagedCompressed { path, .. }
             | Self::DecompressionLimit { path, .. }
+            | Self::TooManyFiles { path, .. }
             | Self::RefusedEntry { path, .. }
             | Self::NoLogInDirectory { path, .. }
             | Self::DamagedStateFile { path }

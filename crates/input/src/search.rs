@@ -11,7 +11,9 @@ use galera_rca_node::kind::SNIFF_BYTES;
 use galera_rca_node::layout::{FileKind, is_own_report};
 
 use super::archive::is_archive;
-use super::collection::{CollectionFile, FileCollection, FirstTimestampFn, HeadSummary};
+use super::collection::{
+    CollectionFile, FileCollection, FirstTimestampFn, HeadSummary, MAX_NODE_FILES, too_many_node_files,
+};
 use super::directory;
 use super::discover::FoundFiles;
 use super::node_dir::{ClassifiedFile, ClassifiedFiles};
@@ -148,6 +150,13 @@ impl<'a> InputSearch<'a> {
 
     /// Returns the files that can be opened, and the problems of the others.
     pub(super) fn finish(mut self) -> FoundFiles {
+        // The files of a directory or an archive have been counted, and have their summaries.
+        let mut named = self.candidates.values().filter(|candidate| candidate.head.is_none());
+        if let Some(excess) = named.nth(MAX_NODE_FILES) {
+            self.problems.push(too_many_node_files(excess.path.parent().unwrap_or(&excess.path)));
+            self.candidates.retain(|_, candidate| candidate.head.is_some());
+        }
+
         let mut logs = Vec::new();
         for mut candidate in std::mem::take(&mut self.candidates).into_values() {
             let node = self.resolve_node_name(&mut candidate);

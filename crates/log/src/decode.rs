@@ -16,7 +16,7 @@ use chrono::NaiveDate;
 
 pub use crate::block::Block;
 use crate::concat::ConcatSplitter;
-use crate::format::aggregator::{ExportReader, GroupingFields, required_sample_bytes};
+use crate::format::aggregator::{ExportReader, GroupingFields, depth_warning, required_sample_bytes};
 use crate::format::{Calendar, LogFormat, SourceNames, latest_timestamp};
 pub use crate::lines::MAX_LINE_BYTES;
 use crate::lines::{LineStreamDecoder, RecordChunker};
@@ -66,6 +66,8 @@ pub struct LogDecoder {
     /// The steps that keep state for each server, by server index.
     filters: BTreeMap<usize, (StatementJoiner, ReplayFilter, PasswordMask)>,
     splitter: ConcatSplitter,
+    /// Why an input that begins like an export is not read as one.
+    export_warning: Option<String>,
 }
 
 /// The reader for the input, once it is known whether the input is an export.
@@ -90,6 +92,7 @@ impl LogDecoder {
             reorderer,
             filters: BTreeMap::new(),
             splitter: ConcatSplitter::default(),
+            export_warning: None,
         }
     }
 
@@ -106,6 +109,7 @@ impl LogDecoder {
             ),
         };
         self.reorderer.is_export = self.is_export();
+        self.export_warning = if self.is_export() { None } else { depth_warning(head) };
     }
 
     /// Decodes the next bytes, which may be split at any position.
@@ -219,7 +223,12 @@ impl LogDecoder {
     pub fn warnings(&self) -> Vec<String> {
         let export_warnings =
             if let DecodeStage::Export(export) = &self.stage { export.warnings() } else { Vec::new() };
-        export_warnings.into_iter().chain(self.reorderer.warning.clone()).collect()
+        export_warnings.into_iter().chain(self.export_warning.clone()).chain(self.reorderer.warning.clone()).collect()
+    }
+
+    /// Returns a message like those of [`Self::warnings`] if the input is an export that says that it lacks entries.
+    pub fn partial_notice(&self) -> Option<String> {
+        if let DecodeStage::Export(export) = &self.stage { export.partial_notice() } else { None }
     }
 
     fn feed_chunk(&mut self, chunk: &[u8]) {

@@ -5,6 +5,7 @@
 //! - [`format`](mod@format) detects and removes what surrounds those lines: syslog and journal headers, container
 //!   envelopes, log aggregator exports, and the artifacts of copying from a terminal or ticket.
 //! - [`parse`] turns a line into its prefix and a message into a typed event, and locates sensitive values.
+//! - [`damage`] recognizes the lines that decoding could not restore.
 //! - [`context`] finds the lines before a time window that its analysis depends on.
 //! - [`file_name`] splits the name of a log file into its base name and rotation suffixes.
 //! - [`quotation`] finds the parts of a line that only quote other text, and [`spill`] moves buffered lines to disk.
@@ -24,6 +25,7 @@
 pub mod block;
 mod concat;
 pub mod context;
+pub mod damage;
 pub mod decode;
 pub mod file_name;
 pub mod format;

@@ -10,7 +10,8 @@ use std::ops::Range;
 use chrono::NaiveDateTime;
 
 use crate::block::{Block, ranked_line_number};
-use crate::format::{DecodedLines, SourceServer};
+use crate::damage::has_shape_of_record;
+use crate::format::{DecodedLines, LineOrigin, SourceServer};
 use crate::parse::line_prefix::{Producer, parse_line_prefix};
 use crate::spill::{Spill, SpillPage};
 
@@ -24,6 +25,9 @@ const MAX_SORTED_EXPORT_BYTES: usize = 3 << 20;
 
 /// How many bytes of a newest-first log are reversed and spilled at a time.
 const REVERSE_PAGE_BYTES: usize = 64 << 10;
+
+/// A raw line with this many records is a whole log, whose line breaks were escaped or are carriage returns.
+const MIN_RECORDS_OF_EMBEDDED_LOG: usize = 5;
 
 /// Accepts the blocks of one file in file order and returns them in chronological order.
 #[derive(Clone, Debug, Default)]
@@ -43,9 +47,11 @@ pub(super) struct BlockReorderer {
     buffers: BTreeMap<usize, ReverseBuffer>,
     spill: Spill,
     pub(super) has_ended: bool,
+    /// Whether a raw line has had a whole log, so that the line numbers do not order the records.
+    has_embedded_log: bool,
     /// The number of lines that have been given a chronological rank.
     rank: u64,
-    /// The indexes of the servers for which a ranked block has been returned.
+    /// The indexes of the servers for which a block has been returned.
     started_servers: BTreeSet<usize>,
 }
 
@@ -81,6 +87,17 @@ impl Extend<Block> for BlockReorderer {
     }
 }
 
+/// Returns whether one raw line of a block has [`MIN_RECORDS_OF_EMBEDDED_LOG`] records.
+fn has_embedded_log(block: &Block) -> bool {
+    let is_same_line = |origins: &[LineOrigin]| origins[0].raw_line == origins[origins.len() - 1].raw_line;
+    if !block.origins.windows(MIN_RECORDS_OF_EMBEDDED_LOG).any(is_same_line) {
+        return false;
+    }
+    let lines = block.text.split(|byte| *byte == b'\n').zip(&block.origins);
+    let records = Vec::from_iter(lines.filter(|(line, _)| has_shape_of_record(line)).map(|(_, origin)| origin.clone()));
+    records.windows(MIN_RECORDS_OF_EMBEDDED_LOG).any(is_same_line)
+}
+
 impl BlockReorderer {
     pub(super) fn new(spill: Spill) -> Self {
         Self { spill, ..Self::default() }
@@ -111,8 +128,11 @@ impl BlockReorderer {
     /// get ranked line numbers, which increase even though their positions in the file do not.
     pub(super) fn next_block(&mut self) -> Option<Block> {
         let mut block = self.ready.pop_front().or_else(|| self.next_buffered_block())?;
-        if self.is_export || self.is_reversed() {
-            block.first_line = if self.started_servers.insert(block.server_index()) { 1 } else { self.rank + 1 };
+        let is_first = self.started_servers.insert(block.server_index());
+        self.has_embedded_log = self.has_embedded_log || (!self.is_export && has_embedded_log(&block));
+        if self.is_export || self.is_reversed() || self.has_embedded_log {
+            block.ensure_origins();
+            block.first_line = if is_first { 1 } else { (self.rank + 1).max(2) };
             for line in &mut block.origins {
                 self.rank += 1;
                 line.raw_line = ranked_line_number(self.rank, line.raw_line);

@@ -57,6 +57,7 @@ pub mod time_zone;
 pub mod transfer_peers;
 mod unanswered_links;
 mod unexplained;
+pub mod unread;
 pub mod unusual;
 pub mod versions;
 mod view_sequence;

@@ -62,6 +62,11 @@ pub struct LogFileStats {
     pub out_of_order: bool,
     /// Problems found while reading the file. The readable part was still analyzed.
     pub problems: Vec<String>,
+    pub unread: super::unread::UnreadLines,
+    /// Some of its lines could not be read or understood, so that it proves nothing by lacking one.
+    pub is_partly_read: bool,
+    /// It is a state file, status output or an option file, or has one after a prompt.
+    pub has_pasted_file: bool,
     /// Host, pod or container name from the log format's envelope.
     pub host: Option<String>,
     /// The envelope names a Kubernetes pod.
@@ -75,6 +80,11 @@ impl LogFileStats {
     pub fn pod_from_path(&self) -> Option<(&str, &str)> {
         let (namespace, rest) = self.path.rsplit_once("pods/")?.1.split_once('_')?;
         Some((namespace, rest.split_once('_')?.0))
+    }
+
+    /// Returns whether the file is a log of which hardly a line was understood.
+    pub fn is_altered_log(&self) -> bool {
+        self.unread.are_most_of(self.lines)
     }
 
     /// Returns whether the file is in newest-first order although its first lines did not reveal that.

@@ -192,6 +192,7 @@ impl<'a> Summarizer<'a> {
     fn begin_block(&mut self, file: usize, scanned: &ScannedBlock) {
         if let Some(log_file) = self.log.files.get_mut(file) {
             self.log.facts.observe_first_lines(log_file.lines, &scanned.block.text);
+            log_file.unread.add_block(log_file.lines, scanned);
             log_file.lines += scanned.lines;
             log_file.prefixed_lines += scanned.prefixed_lines;
             log_file.first_time = log_file.first_time.or(scanned.first_timestamp);

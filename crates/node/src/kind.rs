@@ -15,6 +15,9 @@ pub const SNIFF_BYTES: usize = 64 << 10;
 /// something else.
 pub const MAX_SMALL_FILE_BYTES: usize = 4 << 20;
 
+/// What Windows programs put at the start of a text file.
+pub const BYTE_ORDER_MARK: &str = "\u{feff}";
+
 /// The kind of an input, as detected from its content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InputKind {
@@ -32,7 +35,7 @@ pub enum InputKind {
 
 /// Detects the kind of an input from its first [`SNIFF_BYTES`] bytes.
 pub fn detect_kind(head: &[u8]) -> InputKind {
-    let head = &head[..head.len().min(SNIFF_BYTES)];
+    let head = head[..head.len().min(SNIFF_BYTES)].trim_prefix(BYTE_ORDER_MARK.as_bytes());
     let text = String::from_utf8_lossy(head);
     if text.starts_with(crate::host_facts::HEADER) {
         // These lines can resemble variables, and mean something only in a node directory.
@@ -54,7 +57,8 @@ pub fn detect_kind(head: &[u8]) -> InputKind {
 
 /// Returns whether `head` is the start of a `grastate.dat` or a `gvwstate.dat`.
 pub fn is_state_file(head: &[u8]) -> bool {
-    [&b"# GALERA saved state"[..], b"my_uuid:"].iter().any(|start| head.trim_ascii_start().starts_with(start))
+    let text = head.trim_prefix(BYTE_ORDER_MARK.as_bytes()).trim_ascii_start();
+    [&b"# GALERA saved state"[..], b"my_uuid:"].iter().any(|start| text.starts_with(start))
 }
 
 /// Returns whether `head` contains a line with a log prefix, or is the start of a log aggregator's export.

@@ -379,7 +379,7 @@ pub fn has_host_line_about_database(head: &[u8]) -> bool {
 }
 
 /// Recognizes state files, PEM files and status output.
-fn classify_small_file(head: &[u8]) -> Option<FileKind> {
+pub fn classify_small_file(head: &[u8]) -> Option<FileKind> {
     // Summary reports also list the counter names, but with daily totals instead of the values.
     let is_client_output = || {
         let parsed = parse_snapshots(&String::from_utf8_lossy(head));
@@ -390,7 +390,7 @@ fn classify_small_file(head: &[u8]) -> Option<FileKind> {
     match contains_any(head, &["# GALERA", "my_uuid:", "-----BEGIN ", "wsrep_", "WSREP_"]).then(|| detect_kind(head))? {
         InputKind::SavedState => Some(FileKind::StateFile),
         InputKind::Pem => Some(FileKind::Pem),
-        InputKind::Status if is_client_output() => Some(FileKind::Status),
+        InputKind::Status if is_snapshot(head) || is_client_output() => Some(FileKind::Status),
         _ => None,
     }
 }

@@ -36,6 +36,7 @@ pub struct SavedState {
 
 /// Parses a state file. Returns `None` for any other text, or if a field is missing, duplicated or invalid.
 pub fn parse(text: &str) -> Option<StateFile> {
+    let text = text.trim_prefix(crate::kind::BYTE_ORDER_MARK);
     if text.trim_start().starts_with("my_uuid:") {
         let members = text.lines().filter_map(|line| line.strip_prefix("member:")?.split_whitespace().next());
         let sequence =

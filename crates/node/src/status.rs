@@ -1,6 +1,6 @@
 //! Parses client output of `SHOW STATUS` and `SHOW VARIABLES` into snapshots.
 //!
-//! Supports ASCII tables, tab-separated text, vertical (`\G`) output, XML and JSON. Unrecognized lines are skipped.
+//! Supports ASCII tables, tab-separated text, CSV, vertical (`\G`) output, XML and JSON. Unrecognized lines are skipped.
 
 use std::collections::BTreeMap;
 
@@ -95,6 +95,7 @@ impl StatusSnapshot {
 /// Snapshots without a wsrep variable are dropped, so the result is empty for other text, such as a log or an option
 /// file.
 pub fn parse_snapshots(text: &str) -> Vec<StatusSnapshot> {
+    let text = text.trim_prefix(crate::kind::BYTE_ORDER_MARK);
     let pairs = match parse_json_output(text) {
         Some(pairs) => pairs,
         None => parse_text_output(text),
@@ -126,7 +127,7 @@ fn parse_text_output(text: &str) -> Vec<NamedVariable> {
                 continue;
             }
             Some(VerticalField::Value(value)) => pending_name.take().map(|name| (name, value)),
-            None => parse_table_row(line).or_else(|| parse_two_columns(line)),
+            None => parse_table_row(line).or_else(|| parse_csv_row(line)).or_else(|| parse_two_columns(line)),
         };
         let Some((name, value)) = pair else { continue };
         if let Some(name) = variable_name(name) {
@@ -142,6 +143,20 @@ fn parse_table_row(line: &str) -> Option<(&str, &str)> {
     let inside = line.trim().strip_circumfix('|', '|')?;
     let (name, value) = inside.split_once('|')?;
     Some((name.trim(), value.trim()))
+}
+
+/// Parses a row such as `wsrep_ready,ON` or `"wsrep_incoming_addresses";"a,b"`. No value of interest contains a quote.
+fn parse_csv_row(line: &str) -> Option<(&str, &str)> {
+    let (name, rest) = line.split_at(line.find([',', ';', '\t'])?);
+    let (separator, value) = (&rest[..1], rest[1..].trim());
+    let name = name.trim().trim_matches('"');
+    variable_name(name)?;
+
+    match value.strip_circumfix('"', '"') {
+        Some(quoted) => (!quoted.contains('"')).then_some((name, quoted)),
+        // A row with more than two columns belongs to a different query.
+        None => (!value.contains(separator)).then_some((name, value)),
+    }
 }
 
 /// Parses a name and a value separated by a tab, or by the spaces that remain when a table was pasted without its

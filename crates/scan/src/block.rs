@@ -6,12 +6,14 @@
 use std::ops::Range;
 use std::sync::LazyLock;
 
+use galera_rca_log::damage::{DamageDetector, has_shape_of_record};
 use galera_rca_log::decode::Block;
 use galera_rca_log::format::LineOrigin;
+use galera_rca_log::format::heading::Heading;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::{Level, Producer, parse_line_prefix};
 use galera_rca_log::parse::timestamp::Timestamp;
-use galera_rca_log::parse::trigger::TRIGGERS;
+use galera_rca_log::parse::trigger::{FixedForm, TRIGGERS};
 use galera_rca_log::parse::{exit, syscall, tls};
 use galera_rca_log::quotation::Quotations;
 use galera_rca_rules::grams::LiteralHit;
@@ -47,6 +49,19 @@ pub struct HitLine {
     pub events: Range<usize>,
 }
 
+/// A line that is no message of the server, or cannot be read as one.
+#[derive(Clone, Debug, PartialEq)]
+pub struct OtherLine {
+    /// 1-based line number in the input file.
+    pub number: u64,
+    /// The number of lines before it in the block.
+    pub index: usize,
+    /// Byte range of the line in the block's text, without the newline.
+    pub range: Range<usize>,
+    /// Whether it begins as a record does.
+    pub has_prefix: bool,
+}
+
 /// The result of scanning one block.
 #[derive(Debug, Default)]
 pub struct ScannedBlock {
@@ -58,6 +73,10 @@ pub struct ScannedBlock {
     pub event_matches: EventMatches,
     /// Signature index and line count for the count-only signatures, whose lines are not kept.
     pub count_only_hits: Vec<(u32, u64)>,
+    /// The lines that were [not understood](galera_rca_log::damage).
+    pub unread: Vec<OtherLine>,
+    /// The prompts and the other [`Heading`]s.
+    pub headings: Vec<OtherLine>,
     /// Number of lines in the block.
     pub lines: u64,
     /// Number of lines with a database log prefix at the start of an input. Always 0 for later blocks.
@@ -133,7 +152,7 @@ impl Scanner {
             }
             scan.finish_line(&mut candidates);
         }
-        let BlockScan { lines, hits, events, event_matches, .. } = scan;
+        let BlockScan { lines, hits, events, event_matches, unread, headings, .. } = scan;
         let (prefixed_lines, first_timestamp, last_timestamp) = lines.prefix_count_and_time_range();
         let lines = lines.count as u64;
         let count_only_hits = scratch.count_only.take();
@@ -143,6 +162,8 @@ impl Scanner {
             events,
             event_matches,
             count_only_hits,
+            unread,
+            headings,
             lines,
             prefixed_lines,
             first_timestamp,
@@ -160,6 +181,9 @@ struct BlockScan<'a> {
     hits: Vec<HitLine>,
     events: Vec<Event>,
     event_matches: EventMatches,
+    damage: DamageDetector,
+    unread: Vec<OtherLine>,
+    headings: Vec<OtherLine>,
 }
 
 impl<'a> BlockScan<'a> {
@@ -172,7 +196,8 @@ impl<'a> BlockScan<'a> {
         if scratch.count_only.slots.is_empty() {
             scratch.count_only.slots = vec![0; scanner.table.signatures.len()];
         }
-        Self { scanner, lines: LineCursor::new(block), scratch, hits, events, event_matches }
+        let (damage, unread, headings) = Default::default();
+        Self { scanner, lines: LineCursor::new(block), scratch, hits, events, event_matches, damage, unread, headings }
     }
 
     /// Records a literal found in the current line.
@@ -199,6 +224,9 @@ impl<'a> BlockScan<'a> {
     #[inline(always)]
     fn finish_line(&mut self, candidates: &mut LineCandidates) {
         if candidates.needs_evaluation || !candidates.is_explained {
+            if !has_shape_of_record(self.lines.text()) {
+                self.examine_other_line();
+            }
             candidates.has_level_marker = candidates.has_level_marker || self.lines.has_warning();
             if candidates.needs_evaluation || candidates.has_level_marker {
                 self.evaluate_line(candidates);
@@ -206,6 +234,26 @@ impl<'a> BlockScan<'a> {
             }
         }
         (candidates.has_level_marker, candidates.is_explained) = (false, false);
+    }
+
+    /// Records the current line, which does not begin as the server's records do, if it is a heading or was not understood.
+    #[inline(never)]
+    fn examine_other_line(&mut self) {
+        let text = self.lines.text();
+        if Heading::parse(text).is_some() {
+            self.headings.push(self.lines.to_other_line());
+        } else if self.damage.is_unread(self.lines.count - 1, self.lines.previous_text(), text)
+            && !is_shell_trace(text)
+            && !Quotations::find(text).is_whole_line()
+        {
+            self.add_unread_line();
+        }
+    }
+
+    fn add_unread_line(&mut self) {
+        if self.unread.last().is_none_or(|last| last.range != self.lines.line) {
+            self.unread.push(self.lines.to_other_line());
+        }
     }
 
     /// Confirms the candidate signatures, parses events, and records the current line if it is a hit.
@@ -234,7 +282,10 @@ impl<'a> BlockScan<'a> {
             }
         }
         let first_event = self.events.len();
-        self.add_event(&candidates.triggers, &quotations, &mut line);
+        let parsed_trigger = self.add_event(&candidates.triggers, &quotations, &mut line);
+        if self.has_altered_message(&candidates.triggers, parsed_trigger, &quotations) {
+            self.add_unread_line();
+        }
         // TLS errors, errnos and exit codes are found anywhere in a line, so their parsers must not see quotations.
         let unquoted_text;
         let is_explained = explained || self.events.len() > first_event;
@@ -279,8 +330,13 @@ impl<'a> BlockScan<'a> {
     }
 
     /// Parses the current line with each trigger in turn. A line holds one message, so the first event found is the
-    /// only one.
-    fn add_event(&mut self, triggers: &[(u32, u32)], quotations: &Quotations<'_>, line: &mut LazyLine<'_>) {
+    /// only one. Returns the index of its trigger.
+    fn add_event(
+        &mut self,
+        triggers: &[(u32, u32)],
+        quotations: &Quotations<'_>,
+        line: &mut LazyLine<'_>,
+    ) -> Option<u32> {
         let (text, line_text, Range { start, end }) = (&self.lines.block.text, line.text, self.lines.line.clone());
         for &(at, index) in triggers {
             if quotations.contains((at as usize).saturating_sub(start)) {
@@ -304,9 +360,24 @@ impl<'a> BlockScan<'a> {
                 event_cache.get_or_compute(cache_key, message, || (trigger.parse)(message).map(with_signatures))
             {
                 self.event_matches.push(&signatures);
-                return self.events.push(event);
+                self.events.push(event);
+                return Some(index);
             }
         }
+        None
+    }
+
+    /// Returns whether one of the `triggers` of the current line belongs to a message of a fixed form that it does not have.
+    fn has_altered_message(&self, triggers: &[(u32, u32)], parsed: Option<u32>, quotations: &Quotations<'_>) -> bool {
+        let (text, Range { start, end }) = (&self.lines.block.text, self.lines.line.clone());
+        let record = || &text[start..record_end(text, end)];
+        triggers.iter().any(|&(at, index)| {
+            let Some(form) = TRIGGERS[index as usize].form else { return false };
+            // Other messages quote a view.
+            let is_parsed = parsed == Some(index) || (parsed.is_some() && matches!(form, FixedForm::Lines(_)));
+            form.is_violated_by(self.lines.text(), record, is_parsed)
+                && !quotations.contains((at as usize).saturating_sub(start))
+        })
     }
 
     /// Adds events for an exit code or an errno, which can appear in any line. They are dropped unless a rule matches
@@ -465,6 +536,8 @@ struct LineCursor<'a> {
     block: &'a Block,
     /// Byte range of the current line.
     line: Range<usize>,
+    /// The offset of the line before it.
+    previous_start: usize,
     /// 1-based index of the current line in the block.
     count: usize,
     /// Cached offset of the next warning marker, or the length of the text if there is none.
@@ -475,7 +548,7 @@ struct LineCursor<'a> {
 
 impl<'a> LineCursor<'a> {
     fn new(block: &'a Block) -> Self {
-        Self { block, line: 0..0, count: 0, next_warning: None, last_hit: None }
+        Self { block, line: 0..0, previous_start: 0, count: 0, next_warning: None, last_hit: None }
     }
 
     /// Moves to the next line. Returns `false` at the end of the block.
@@ -485,8 +558,23 @@ impl<'a> LineCursor<'a> {
         if start >= self.block.text.len() {
             return false;
         }
+        self.previous_start = self.line.start;
         (self.line, self.count) = (start..line_end(&self.block.text, start), self.count + 1);
         true
+    }
+
+    #[inline(always)]
+    fn text(&self) -> &'a [u8] {
+        &self.block.text[self.line.clone()]
+    }
+
+    fn previous_text(&self) -> &'a [u8] {
+        &self.block.text[self.previous_start..self.line.start.saturating_sub(1)]
+    }
+
+    fn to_other_line(&self) -> OtherLine {
+        let (number, has_prefix) = (self.number_and_envelope_time().0, parse_line_prefix(self.text()).is_some());
+        OtherLine { number, index: self.count - 1, range: self.line.clone(), has_prefix }
     }
 
     /// Returns the offset of the first warning marker from `start` on, or else the length of the text.

@@ -18,6 +18,7 @@ use galera_rca_model::cluster::live::Collection;
 use galera_rca_model::log::Log;
 use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES};
 use galera_rca_node::configuration::Configuration;
+use galera_rca_node::configuration::option_file::STARTS_WITH_BYTE_ORDER_MARK;
 use galera_rca_node::container;
 use galera_rca_node::host_facts::{HOST_FACTS_FILE, HostFacts};
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, FileKind, NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
@@ -111,7 +112,7 @@ impl DiscoveredFiles {
         if name.is_some() {
             servers = self.combine_option_files(&servers).into_iter().collect();
         }
-        let (mut user_databases, mut state_file_modified, mut has_other_engines) = (None, None, false);
+        let (mut user_databases, mut state_file_modified, mut has_other_engines) = (None, None, None);
         if let Some(source) = self.texts.sources().iter().find(|source| source.ends_with(HOST_FACTS_FILE)) {
             let facts = Arc::new(HostFacts::parse(source, &String::from_utf8_lossy(self.texts.content(source))));
             user_databases = self.user_databases(&facts);
@@ -121,7 +122,7 @@ impl DiscoveredFiles {
                 servers.push(NodeOptionFiles { node: name.map(str::to_owned), configuration, is_local: false, host });
             }
             servers.iter_mut().for_each(|server| server.host = Arc::clone(&facts));
-            has_other_engines = facts.other_engine_tables.as_ref().is_some_and(|tables| !tables.items.is_empty());
+            has_other_engines = facts.other_engine_tables.as_ref().map(|tables| !tables.items.is_empty());
         }
         node_files.configurations.extend(servers.into_iter().filter(|server| is_galera_config(server, log)));
         let mut descriptions = Vec::new();
@@ -271,7 +272,9 @@ fn is_galera_config(files: &NodeOptionFiles, log: Option<&Log>) -> bool {
     let lacks_file = ignored_option_file(&files.host).is_some()
         || replaced_option_file(&files.host).is_some()
         || has_broken_option_link(&files.host);
-    node.is_galera_enabled() || (!was_member && (mentions_galera || lacks_file))
+    // The server has read nothing of such a file, so its options cannot show what it is for.
+    let is_refused = node.configuration.problems.iter().any(|problem| problem.message == STARTS_WITH_BYTE_ORDER_MARK);
+    node.is_galera_enabled() || is_refused || (!was_member && (mentions_galera || lacks_file))
 }
 
 /// A host environment in which a discovered configuration refers to files in its own node directory, never to files on

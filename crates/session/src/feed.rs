@@ -15,7 +15,7 @@ use galera_rca_log::format::aggregator::required_sample_bytes;
 use galera_rca_log::format::lacks_year;
 use galera_rca_model::log::{Log, LogFileStats};
 
-use super::scanned_inputs::SessionProblem;
+use super::problem::{ProblemKind, SessionProblem};
 
 /// The buffer sizes and the line length limit for reading log files, in bytes.
 const READ_LIMITS: ChunkLimits = ChunkLimits {
@@ -83,14 +83,15 @@ pub(crate) fn silent_node_log(path: &Path, named: &[(String, PathBuf)], sources:
 
 /// Converts an input problem to the form that is reported to the user. Returns `None` for a note that needs no action.
 pub(crate) fn to_problem(problem: &InputProblem) -> Option<SessionProblem> {
-    (!problem.is_note()).then(|| SessionProblem {
-        input: problem.path().display().to_string(),
-        text: problem.to_string(),
-        is_fatal: problem.is_fatal(),
-        is_unusable_input: problem.is_unusable_input(),
+    let kind = match problem {
+        _ if problem.is_note() => return None,
+        _ if !problem.is_fatal() => ProblemKind::Note,
+        _ if !problem.is_unusable_input() => ProblemKind::Unreadable,
         // An old rotated file has nothing about the present.
-        may_hide_evidence: problem.may_hide_evidence() && rotation_number(problem.path()) == 0,
-    })
+        _ if problem.may_hide_evidence() && rotation_number(problem.path()) == 0 => ProblemKind::Unusable,
+        _ => ProblemKind::Unrelated,
+    };
+    Some(SessionProblem { input: problem.path().display().to_string(), text: problem.to_string(), kind })
 }
 
 /// An iterator over the blocks of a list of files, with an end step after each file.

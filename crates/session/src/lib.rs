@@ -27,6 +27,8 @@ mod identify;
 mod live_merge;
 mod log_stream;
 mod merge;
+mod paste;
+mod problem;
 mod read;
 mod repetition;
 pub mod rule_tests;
@@ -54,8 +56,9 @@ use galera_rca_scan::scanner::Scanner;
 pub use identify::AmbiguousInputs;
 pub use live_merge::LiveMerger;
 use log_stream::LogStream;
+pub use problem::{ProblemKind, SessionProblem};
 pub use repetition::{MessageKind, RepeatableMessages, SettledRules};
-pub use scanned_inputs::{FollowAnalysis, IdentifiedInputs, ScannedInputs, SessionProblem};
+pub use scanned_inputs::{FollowAnalysis, IdentifiedInputs, ScannedInputs};
 use text_files::TextFiles;
 
 /// The name by which lines of this host's journal are cited.
@@ -233,20 +236,30 @@ impl<'a> Session<'a> {
             scanner,
             settings,
             logs,
-            texts,
-            node_by_source,
+            mut texts,
+            mut node_by_source,
             mut problems,
             mut node_files,
             discovered,
             identified,
             ..
         } = self;
+        let (mut summarizers, mut pasted) = (Vec::new(), Vec::new());
+        for log in logs {
+            summarizers.extend(log.finish(&mut problems, &mut pasted));
+        }
+        for file in pasted {
+            let source = file.source();
+            if file.is_option_file() && !node_files.accepts_option_files {
+                let reason = "this is an option file and not a log; pass it to galera-rca check";
+                problems.push(SessionProblem::new(ProblemKind::Unrelated, &source, reason));
+            } else {
+                texts.add(&source, &file.text);
+                node_by_source.extend(file.node.map(|node| (source, node)));
+            }
+        }
         for (input, reason) in texts.parse_into(&mut node_files, &node_by_source) {
             problems.push(SessionProblem::unreadable(&input, reason));
-        }
-        let mut summarizers = Vec::new();
-        for log in logs {
-            summarizers.extend(log.finish(&mut problems));
         }
         let mut inputs = ScannedInputs::new(summarizers, settings.window, node_files, texts, problems, identified);
         inputs.custom_wording.clone_from(&self.scanner.table.custom_wording);

@@ -13,7 +13,8 @@ use galera_rca_model::retain::{Summarizer, extract_captures};
 use galera_rca_scan::block::{ScanScratch, ScannedBlock};
 use galera_rca_scan::scanner::Scanner;
 
-use super::scanned_inputs::SessionProblem;
+use super::paste::{PasteSplitter, PastedFile};
+use super::problem::{ProblemKind, SessionProblem};
 
 /// A log that is being read incrementally. Complete records are collected once; the last record is held back because it
 /// may continue.
@@ -33,6 +34,7 @@ pub(crate) struct LogStream<'a> {
     excluded_servers: Vec<usize>,
     pub problems: Vec<SessionProblem>,
     open: Option<Box<OpenFile>>,
+    paste: PasteSplitter,
 }
 
 /// The file that is currently being fed.
@@ -57,6 +59,7 @@ impl<'a> LogStream<'a> {
             excluded_servers: Vec::new(),
             problems: Vec::new(),
             open: None,
+            paste: PasteSplitter::default(),
         }
     }
 
@@ -134,6 +137,10 @@ impl<'a> LogStream<'a> {
         let segment = summarizer.log.file_entry_for(file);
         if let Some(entry) = summarizer.log.files.get(segment) {
             summarizer.log.index.push(segment, &entry.path, &scanned.block, scanned.last_timestamp);
+            // `collect` saves each file of a node under its own name.
+            if !summarizer.log.is_collected && !entry.is_optional {
+                self.paste.add_block(key, &entry.path, scanned);
+            }
         }
         summarizer.add_block(segment, scanned);
     }
@@ -158,8 +165,10 @@ impl<'a> LogStream<'a> {
     /// Records what is known at the end of a file: its size, log format, host, container and decoding problems.
     pub(crate) fn end_file(&mut self, file: usize, bytes: u64, decoder: &LogDecoder) {
         let shared = self.servers.len() > 1 && !decoder.is_concatenated();
-        for log in self.logs() {
+        self.paste.end_file(file);
+        for log in self.servers.iter_mut().map(|summarizer| &mut summarizer.log) {
             if let Some(entry) = log.files.get_mut(file) {
+                entry.has_pasted_file = self.paste.files.iter().any(|pasted| pasted.input == entry.path);
                 (entry.format, entry.host) =
                     (decoder.format_name(), if shared { Some(log.stem.clone()) } else { decoder.host() });
                 let senders = decoder.source_names();
@@ -174,6 +183,9 @@ impl<'a> LogStream<'a> {
             tracing::info!("input {}: log format {}", entry.path, entry.format);
             for warning in decoder.warnings().iter() {
                 self.problems.push(SessionProblem::unreadable(&entry.path, warning));
+            }
+            if let Some(notice) = decoder.partial_notice() {
+                self.problems.push(SessionProblem::new(ProblemKind::PartlyUnderstood, &entry.path, &notice));
             }
         }
     }
@@ -209,11 +221,19 @@ impl<'a> LogStream<'a> {
         self.logs().for_each(Log::share);
     }
 
-    /// Ends the input, appends its problems to `problems`, and returns one summarizer per server.
-    pub(crate) fn finish(mut self, problems: &mut Vec<SessionProblem>) -> Vec<Summarizer<'a>> {
+    /// Ends the input, appends its problems and the files in it to the lists, and returns one summarizer per server.
+    pub(crate) fn finish(
+        mut self,
+        problems: &mut Vec<SessionProblem>,
+        pasted: &mut Vec<PastedFile>,
+    ) -> Vec<Summarizer<'a>> {
         self.logs().for_each(|log| log.index.switch_to_memory());
         self.close_file();
         problems.append(&mut self.problems);
+        let assigned_name = &self.servers[0].log.assigned_name;
+        pasted.extend(
+            self.paste.files.into_iter().map(|file| PastedFile { node: assigned_name.clone().or(file.node), ..file }),
+        );
         for index in self.excluded_servers.iter().rev() {
             self.servers.remove(*index);
         }

@@ -48,42 +48,8 @@ use galera_rca_rules::table::RuleTable;
 use galera_rca_text::node_id::NodeId;
 
 use super::discovered::{DiscoveredFiles, DiscoveredFilesEnv};
+use super::problem::{ProblemKind, SessionProblem};
 use super::text_files::TextFiles;
-
-/// A problem with an input, as reported to the user.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SessionProblem {
-    /// The input from which lines may be missing.
-    pub input: String,
-    /// The message, which names the input, the problem and what to do.
-    pub text: String,
-    /// Whether something that the user expects to be analyzed was not.
-    pub is_fatal: bool,
-    /// The input exists, but it is not a log or none of it could be read. Next to usable logs, it does not hide what
-    /// they show. It still prevents the choice of a node to bootstrap.
-    pub is_unusable_input: bool,
-    /// What was not read may be evidence, so the other inputs cannot prove that the cluster is healthy.
-    pub may_hide_evidence: bool,
-}
-
-impl SessionProblem {
-    /// Creates a remark about an input, which does not change the verdict.
-    pub fn note(input: &str, text: String) -> Self {
-        Self { input: input.to_owned(), text, is_fatal: false, is_unusable_input: false, may_hide_evidence: false }
-    }
-
-    /// Creates a fatal problem for an input that cannot be analyzed. `reason` is printed after the input's name.
-    pub fn unreadable(input: &str, reason: &str) -> Self {
-        let shown = if input == "-" { "standard input".to_owned() } else { printable(input.as_bytes()) };
-        Self {
-            input: input.to_owned(),
-            text: format!("{shown}: {}", printable(reason.as_bytes())),
-            is_fatal: true,
-            is_unusable_input: false,
-            may_hide_evidence: true,
-        }
-    }
-}
 
 /// What was left out when the inputs were identified by their contents.
 #[derive(Clone, Debug, Default)]
@@ -146,7 +112,9 @@ impl ScannedInputs {
         mut problems: Vec<SessionProblem>,
         identified: IdentifiedInputs,
     ) -> Self {
+        logs.retain(|summarizer| !is_paste_without_log(&summarizer.log));
         logs.iter_mut().for_each(|summarizer| disown_client_errors(&mut summarizer.log));
+        add_unread_lines(&mut logs, &mut problems);
         let is_other = |log: &&Log| log.files.iter().all(|file| !has_database_lines(file) && !file.is_optional);
         let other_texts = logs.iter().map(|summarizer| &summarizer.log).filter(is_other).map(last_lines).collect();
         let short_text = short_text(&logs).filter(|_| problems.is_empty());
@@ -343,7 +311,8 @@ impl ScannedInputs {
         let nodes = NodeEvidence::new(&self.node_files, &model, &env).before_restart(node);
 
         let mut objections = pipeline::judge_restart(table, &mut model, &nodes, node, &self.options);
-        let unread = self.problems.iter().filter(|problem| self.prevents_verdict(problem));
+        let unread =
+            self.problems.iter().filter(|problem| self.prevents_verdict(problem) || problem.may_hide_evidence());
         objections.extend(unread.map(|problem| Doubt::UnreadInput(problem.text.clone()).into()));
         objections
     }
@@ -359,6 +328,9 @@ impl ScannedInputs {
         let env = DiscoveredFilesEnv { discovered: &self.discovered, fallback: env };
         let saved_positions = self.saved_positions();
         let mut model = ClusterModel::new(table, &self.logs, &saved_positions);
+        if self.problems.iter().any(SessionProblem::may_hide_evidence) {
+            model.add_unread_input();
+        }
         let nodes = NodeEvidence::new(&self.node_files, &model, &env);
         let configurations = Vec::from_iter(nodes.configurations().iter().chain(&self.local_configuration).cloned());
         let inputs = AnalysisInputs {
@@ -368,7 +340,7 @@ impl ScannedInputs {
                 has_unused_evidence: self
                     .problems
                     .iter()
-                    .any(|problem| problem.is_unusable_input && problem.may_hide_evidence),
+                    .any(|problem| matches!(problem.kind, ProblemKind::Unusable | ProblemKind::PartlyUnderstood)),
                 is_outside_window: self.is_outside_window,
                 since: self.window.since,
                 until: self.window.until,
@@ -476,7 +448,7 @@ impl ScannedInputs {
         let mut evidence = gather_evidence(model, &inputs);
         assume(&mut evidence);
         let mut decision = decide(evidence);
-        for problem in self.problems.iter().filter(|problem| problem.is_fatal) {
+        for problem in self.problems.iter().filter(|problem| problem.is_fatal()) {
             decision.refuse_for_incomplete_input(&problem.text);
         }
         if let Some(name) = self.node_with_several_state_files() {
@@ -491,22 +463,24 @@ impl ScannedInputs {
         decision
     }
 
-    /// Returns bootstrap advice if there are state files, and either the cluster appears to be
-    /// down or a node to bootstrap was determined.
+    /// Returns bootstrap advice if there are state files, and the cluster appears to be down, they are the only
+    /// input, or a node to bootstrap was determined.
     fn bootstrap_advice(&self, model: &ClusterModel<'_>, verdict: Verdict) -> Option<BootstrapAdvice> {
         if self.node_files.state_files.is_empty() {
             return None;
         }
         let decision = self.decide_bootstrap(model, |_| {});
         let is_cluster_down = verdict == Verdict::Failure && self.node_files.primary_statuses().next().is_none();
-        (is_cluster_down || decision.bootstrap.is_some()).then(|| decision.summary())
+        let has_only_state_files =
+            self.logs.is_empty() && self.node_files.statuses.is_empty() && self.node_files.configurations.is_empty();
+        (is_cluster_down || has_only_state_files || decision.bootstrap.is_some()).then(|| decision.summary())
     }
 
     /// Returns whether a problem leaves the analysis incomplete. An unusable input does not if there are usable logs,
     /// unless it is the current file of one of them, whose remaining lines would show an outdated state.
     fn prevents_verdict(&self, problem: &SessionProblem) -> bool {
-        if !problem.is_unusable_input {
-            return problem.is_fatal;
+        if !matches!(problem.kind, ProblemKind::Unrelated | ProblemKind::Unusable) {
+            return problem.kind == ProblemKind::Unreadable;
         }
         let input = &problem.input;
         let usable_files = || self.logs.iter().flat_map(|log| &log.files).filter(|file| has_database_lines(file));
@@ -531,6 +505,31 @@ fn needs_plan(document: &Document, detail: Detail) -> bool {
 
 fn has_database_lines(file: &LogFileStats) -> bool {
     file.prefixed_lines + file.hits > 0
+}
+
+/// Returns whether a log has nothing but state files, status output and the like, which have been taken from it.
+fn is_paste_without_log(log: &Log) -> bool {
+    log.files.iter().any(|file| file.has_pasted_file)
+        && log.files.iter().all(|file| file.last_time.is_none() && file.prefixed_lines == 0 && file.unread.count == 0)
+}
+
+/// Reports the files whose unread lines could hide a failure, and marks all those of which a part is missing.
+fn add_unread_lines(logs: &mut [Summarizer<'_>], problems: &mut Vec<SessionProblem>) {
+    let mut reported = BTreeSet::new();
+    for problem in problems.iter().filter(|problem| problem.may_hide_evidence()) {
+        reported.insert(problem.input.clone());
+    }
+
+    for file in logs.iter_mut().flat_map(|summarizer| &mut summarizer.log.files) {
+        if (has_database_lines(file) || file.is_altered_log())
+            && !reported.contains(&file.path)
+            && let Some(problem) = SessionProblem::of_unread_lines(file)
+        {
+            reported.insert(file.path.clone());
+            problems.push(problem);
+        }
+        file.is_partly_read = reported.contains(&file.path);
+    }
 }
 
 /// Reports a log in which the lines of several servers are interleaved. Analyzing them as one server would produce
@@ -595,7 +594,7 @@ fn non_database_file_problems(logs: &[Summarizer<'_>], known: &[SessionProblem])
             handled.insert(&file.path);
         }
     }
-    for problem in known.iter().filter(|problem| problem.is_fatal) {
+    for problem in known.iter().filter(|problem| problem.is_fatal()) {
         handled.insert(&problem.input);
     }
     let mut problems = Vec::new();
@@ -610,8 +609,7 @@ fn non_database_file_problems(logs: &[Summarizer<'_>], known: &[SessionProblem])
             let text = format!("{}: this is the output of a client, so it is not a node", sanitize(&file.path));
             problems.push(SessionProblem::note(&file.path, text));
         } else {
-            let problem = SessionProblem::unreadable(&file.path, REASON);
-            problems.push(SessionProblem { is_unusable_input: true, may_hide_evidence: false, ..problem });
+            problems.push(SessionProblem::new(ProblemKind::Unrelated, &file.path, REASON));
         }
     }
     problems

@@ -9,7 +9,9 @@ use std::path::{Path, PathBuf};
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles, StatusInput};
 use galera_rca_log::parse::sensitive::PasswordMask;
 use galera_rca_node::certificate::description::{Origin, origin};
-use galera_rca_node::configuration::load::{Configuration, FileAccessError, OptionFileSource, find_copy, load};
+use galera_rca_node::configuration::load::{
+    Configuration, FileAccessError, OptionFileSource, TOO_LARGE, find_copy, load,
+};
 use galera_rca_node::kind::{InputKind, MAX_SMALL_FILE_BYTES, detect_kind};
 use galera_rca_node::state_file::{self, StateFile};
 use galera_rca_plan::bootstrap::evidence::NodeStateFile;
@@ -89,6 +91,10 @@ impl TextFiles {
             match kind {
                 InputKind::Configuration => {
                     let configuration = load(&self.resolver_for(path), &[path]);
+                    if configuration.exceeds_limit {
+                        unread.push((source.clone(), TOO_LARGE));
+                        continue;
+                    }
                     configurations.push((
                         source,
                         NodeOptionFiles { node, configuration, is_local: false, host: Default::default() },
@@ -108,6 +114,12 @@ impl TextFiles {
                         node_files
                             .saved_views
                             .push((node.unwrap_or_else(|| state_file::node_name_from_path(path)), view));
+                    }
+                    None if text.matches("GALERA saved state").count() > 1 => {
+                        unread.push((
+                            source.clone(),
+                            "this is more than one state file; pass each with --node NAME=FILE",
+                        ));
                     }
                     None => unread.push((source.clone(), "the file is corrupt; copy it again from the node")),
                 },

@@ -482,8 +482,17 @@ fn analysis_result(outcome: &RunOutcome) -> Value {
     value
 }
 
-/// A damaged input leaves the result for the other inputs unchanged, except that no node is chosen for a bootstrap. If
-/// a named log is missing or truncated, the exit status is 2 and the verdict is never healthy.
+/// Removes the statements about lost data from a document, and returns whether one of them denied a loss.
+fn take_data_answers(document: &mut Value) -> bool {
+    let mut answers = Vec::from_iter(document.as_object_mut().and_then(|fields| fields.remove("data")));
+    for incident in document.get_mut("incidents").and_then(Value::as_array_mut).into_iter().flatten() {
+        answers.extend(incident.as_object_mut().and_then(|fields| fields.remove("data")));
+    }
+    answers.iter().any(|data| data["answer"] == "none-lost")
+}
+
+/// A damaged input leaves the result for the other inputs unchanged, except that no node is chosen for a bootstrap, and no
+/// loss is denied. If a named log is missing or truncated, the exit status is 2 and the verdict is never healthy.
 #[test]
 fn damaged_input_does_not_affect_good_inputs() {
     let mut failures = Vec::new();
@@ -518,14 +527,19 @@ fn damaged_input_does_not_affect_good_inputs() {
                 // A log that cannot be read may show a failure, so it rules out an all-clear.
                 let is_unread_log = ["wide.log", "broken.log.gz", "broken.log.zst"].contains(&damaged);
                 let has_verdict = ["analyze", "check", "verify"].iter().any(|name| command.starts_with(name));
-                let wanted = if is_error {
+                let mut wanted = if is_error {
                     (2, expected.clone())
                 } else if is_unread_log && case.starts_with("healthy") {
                     (if has_verdict { 2 } else { baseline.code }, expected.clone())
                 } else {
                     (baseline.code, analysis_result(&baseline))
                 };
-                if !outcome.err.contains(damaged) || (outcome.code, analysis_result(&outcome)) != wanted {
+                let mut result = analysis_result(&outcome);
+                if is_unread_log || ["gone.log", "node2.log"].contains(&damaged) {
+                    take_data_answers(&mut wanted.1);
+                    assert!(!take_data_answers(&mut result), "{case}: {command} {damaged}");
+                }
+                if !outcome.err.contains(damaged) || (outcome.code, result) != wanted {
                     failures.push(format!("{case}: {command} {damaged}: exit {}, {:.200}", outcome.code, outcome.err));
                 }
             }

@@ -6,7 +6,8 @@ use serde_json::Value;
 use super::outages::{ABORT, SHUTDOWN, SHUTDOWN_COMPLETE, START, UNKNOWN_VARIABLE, at, healthy};
 use crate::support::chaos::oracle::accepted_rules;
 use crate::support::chaos::{Fault, FaultKind, Recording};
-use crate::support::{Sandbox, assert_snapshot, repo_root};
+use crate::support::incidents::plain_logs;
+use crate::support::{Sandbox, assert_phrases, assert_snapshot, repo_root};
 
 const SYNCED: &str = "[Note] WSREP: Shifting JOINED -> SYNCED (TO: 9)";
 const LOGS: [&str; 3] = ["node1.log", "node2.log", "node3.log"];
@@ -244,4 +245,30 @@ fn the_death_of_an_idle_server_is_dated_by_its_peers() {
         Sandbox::new().run_at_root(&["incidents", "--json", "tests/incidents/crashes/idle-server-killed"]).json();
     let incident = output["incidents"].as_array().and_then(|incidents| incidents.last()).expect("an incident");
     assert_eq!(incident["from"], "2026-12-27T11:30:42");
+}
+
+#[test]
+fn each_cluster_has_its_own_totals() {
+    let (sandbox, healthy, down) = (Sandbox::new(), "a", "b");
+    for (directory, sample) in [(healthy, "healthy/ctl-rolling-restart"), (down, "nobody-bootstrapped")] {
+        for (file, log) in plain_logs(&format!("samples/{sample}")) {
+            let renamed = |text: &str| {
+                text.replace("prod_galera", directory)
+                    .replace("node1", &format!("{directory}1"))
+                    .replace("node2", &format!("{directory}2"))
+                    .replace("node3", &format!("{directory}3"))
+            };
+            sandbox.write(&format!("{directory}/{}", renamed(&file)), renamed(&log));
+        }
+    }
+    let run = |arguments: &[&str]| sandbox.run(&[&["incidents"], arguments].concat());
+    let both = run(&["--json", healthy, down]).json();
+
+    let figures = |totals: &Value| [&totals["from"], &totals["to"], &totals["cluster"]].map(Value::to_string);
+    let mut together = [figures(&both["totals"]), figures(&both["other_totals"][0])];
+    let mut alone = [healthy, down].map(|sample| figures(&run(&["--json", sample]).json()["totals"]));
+    together.sort();
+    alone.sort();
+    assert_eq!(together, alone);
+    assert_phrases(&run(&[healthy, down]).text(), &["Cluster 1 of 2", "Cluster 2 of 2", "CLUSTER down since"], &[]);
 }

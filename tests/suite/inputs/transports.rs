@@ -525,7 +525,7 @@ fn unknown_prefixes() {
         &|_| "p9div ".to_owned(),
         &|_| "mariadbd[812]: ".to_owned(),
         &|line| format!("[Nov 24 {}.720] ", clock(line)),
-        &|line| format!("nov 24 {} {} mariadbd[812]: ", clock(line), line.host()),
+        &|line| format!("24/11 {} {} mariadbd[812]: ", clock(line), line.host()),
         &console,
     ];
     for prefix in prefixes {

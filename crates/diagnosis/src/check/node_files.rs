@@ -18,7 +18,7 @@ use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::logs_with_ids;
-use galera_rca_model::log::Log;
+use galera_rca_model::log::{Log, UNNAMED_NODE};
 use galera_rca_node::catalog::Catalog;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::sst_account::SstAccount;
@@ -567,7 +567,9 @@ fn add_forecasts(document: &mut Document, nodes: &[NodeConfig], findings: &[Chec
         let forecast = forecast.filter(|forecast| {
             !has_observations || node.is_collected() || forecast.outcome >= StartupOutcome::Standalone
         });
-        if is_unchecked && forecast.as_ref().is_none_or(|forecast| forecast.outcome != StartupOutcome::NotGalera) {
+        let is_malformed = node.configuration.problems.iter().any(|problem| problem.fatal);
+        let is_not_galera = forecast.as_ref().is_some_and(|forecast| forecast.outcome == StartupOutcome::NotGalera);
+        if is_unchecked && !is_malformed && !is_not_galera {
             document.missing_evidence.push(MissingEvidence {
                 what: printable(format!("the Galera settings of {}", node.name).as_bytes()),
                 why: "these files do not enable Galera, so the cluster settings were not checked".to_owned(),
@@ -597,7 +599,8 @@ fn disambiguate_names(mut nodes: Vec<NodeConfig>) -> Vec<NodeConfig> {
     let names: Vec<String> = nodes.iter().map(|node| node.name.clone()).collect();
     for node in &mut nodes {
         let is_duplicate = names.iter().filter(|name| **name == node.name).count() > 1;
-        if let Some(file) = node.configuration.files.first().filter(|_| is_duplicate) {
+        let is_unnamed_among_others = node.name == UNNAMED_NODE && names.len() > 1;
+        if let Some(file) = node.configuration.files.first().filter(|_| is_duplicate || is_unnamed_among_others) {
             node.name = format!("{} ({})", node.name, file.path);
         }
     }

@@ -171,11 +171,13 @@ fn write_incidents(
     ranks_by_incident: &BTreeMap<IncidentId, Vec<usize>>,
     model: &ClusterModel<'_>,
 ) {
-    let cluster_outages = incidents::cluster_outages(model);
+    let mut outages_by_cluster = BTreeMap::new();
     for incident in listed {
         let ranks = ranks_by_incident.get(&incident.id).map_or(&[][..], Vec::as_slice);
         let diagnoses = Vec::from_iter(ranks.iter().map(|rank| &document.diagnoses[rank - 1]));
-        document.incidents.push(incident.write(model, &diagnoses, &cluster_outages));
+        let cluster = incident.cluster;
+        let outages = outages_by_cluster.entry(cluster).or_insert_with(|| incidents::cluster_outages(model, cluster));
+        document.incidents.push(incident.write(model, &diagnoses, outages));
     }
 
     if let Some(selected) = document.selected_incident() {
@@ -246,7 +248,7 @@ pub(super) fn write_details(
             document.history.restrict(selected.from, selected.to);
             document.data = selected.data.clone().map(DataReport::from);
         }
-        None => document.totals = totals(table, model, document, inputs.read),
+        None => (document.totals, document.other_totals) = totals(table, model, document, inputs.read),
     }
 
     answer_checks(&mut document.diagnoses, model.logs());

@@ -694,6 +694,7 @@ fn need_for(doubt: &Doubt, names: &[&str]) -> Need {
         Doubt::UnexplainedPosition(_) => Need::Logs(format!("the earlier logs of {names}")),
         Doubt::MissingLog(_) => Need::Logs(format!("the complete {logs} of {names}")),
         Doubt::DiscardedHistory => Need::Action("analyze the older part of the logs with --until".to_owned()),
+        Doubt::UnreadInput => Need::Logs("the input that could not be read".to_owned()),
         Doubt::UnknownMembers => Need::Logs("the logs of the other members".to_owned()),
         Doubt::UnloggedPeriod => Need::Logs("logs that cover the whole period".to_owned()),
     }
@@ -711,6 +712,7 @@ fn name_missing_fact(doubts: &[Doubt]) -> Option<String> {
         Doubt::UncomparedData(_) | Doubt::RanStandalone(_) => format!("a comparison of the rows of {names}"),
         Doubt::UnexplainedPosition(_) => format!("the origin of the data on {names}"),
         Doubt::MissingLog(_) => format!("the complete log{plural} of {names}"),
+        Doubt::UnreadInput => "the input that could not be read".to_owned(),
         Doubt::UnknownMembers => "the logs of the other members".to_owned(),
         Doubt::UnloggedPeriod => "logs of the whole period".to_owned(),
         Doubt::DiscardedHistory => "the older events (see --until)".to_owned(),

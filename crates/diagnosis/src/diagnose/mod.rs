@@ -75,7 +75,7 @@ fn restrict_to_range(document: &mut Document, model: &ClusterModel<'_>, read: Re
         has_begun && outage.to.zip(read.since).is_none_or(|(end, since)| end.instant() >= since)
     };
     if model.last_cluster_outage(ClusterId::MAIN).is_some() {
-        document.cluster_outage = incidents::cluster_outages(model).into_iter().rfind(is_in_range);
+        document.cluster_outage = incidents::cluster_outages(model, ClusterId::MAIN).into_iter().rfind(is_in_range);
     }
     if let Some(until) = read.until.filter(|until| Some(*until) < model.end_time()) {
         let nodes = node_state::node_states_at(model, until);

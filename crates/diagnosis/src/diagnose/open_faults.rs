@@ -169,6 +169,9 @@ fn complete_from_diagnosis(fault: &mut OpenFault, written: &Diagnosis) {
     if fault.basis != Basis::Effect {
         fault.remedies.clone_from(&written.remedy);
     }
+    for remedy in &mut fault.remedies {
+        remedy.restores_link = remedy.kind == RemedyKind::Fix && written.tags.contains(&Tag::BrokenLink);
+    }
     fault.prevention = prevention(written);
 
     fault.is_proven = is_proven(written);

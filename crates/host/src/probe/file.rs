@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use chrono::{DateTime, FixedOffset, Local};
 use galera_rca_input::roots;
 use galera_rca_node::configuration::load::{FileAccessError, OptionFileSource, find_copy};
-use galera_rca_node::kind::{MAX_SMALL_FILE_BYTES, SNIFF_BYTES};
+use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
 
 use super::user::SystemUser;
 
@@ -84,21 +84,12 @@ impl OptionFileSource for CopiedFiles {
 /// Reads a regular file, truncated to the size limit for small files. Pipes and devices are rejected because reading
 /// them could block forever.
 pub fn read(path: &Path) -> std::io::Result<Vec<u8>> {
-    read_up_to(path, MAX_SMALL_FILE_BYTES)
-}
-
-/// Reads enough of a file to detect its kind. Returns no bytes for a pipe or an unreadable file.
-pub fn read_head(path: &Path) -> Vec<u8> {
-    read_up_to(path, SNIFF_BYTES).unwrap_or_default()
-}
-
-fn read_up_to(path: &Path, max_bytes: usize) -> std::io::Result<Vec<u8>> {
     let metadata = path.metadata()?;
     if !metadata.is_file() {
         return Err(std::io::Error::other("it is not a regular file"));
     }
     let mut text = Vec::new();
-    roots::open(path)?.take(max_bytes as u64).read_to_end(&mut text)?;
+    roots::open(path)?.take(MAX_SMALL_FILE_BYTES as u64).read_to_end(&mut text)?;
     Ok(text)
 }
 

@@ -13,6 +13,7 @@ use galera_rca_node::layout::should_sniff;
 use rawzip::{CompressionMethod, ZipArchive};
 
 use super::index::{self, ArchiveMember, ZipEntryInfo};
+use crate::collection::MAX_NODE_FILES;
 use crate::content::CompressionFormat;
 use crate::decoder::ByteStream;
 use crate::problem::{InputProblem, display_path};
@@ -24,9 +25,6 @@ const MAX_NAME_BYTES: usize = 1024;
 /// Limits the bytes between two tar entries. They hold long names and attributes, which the tar reader loads into
 /// memory.
 const MAX_HEADER_BYTES: u64 = 1 << 20;
-
-/// Limits the relevant entries per archive. One node contributes a few dozen.
-const MAX_INDEXED_ENTRIES: usize = 10_000;
 
 /// Rejected entries are listed individually only until the archive has this many problems.
 const MAX_REPORTED_REJECTIONS: usize = 10;
@@ -235,8 +233,8 @@ impl ArchiveWalker<'_, '_> {
         let refused = |reason: String| {
             io::Error::other(format!("{} and all later entries were skipped: {reason}", display_name(name)))
         };
-        if self.indexed >= MAX_INDEXED_ENTRIES {
-            return Err(refused(format!("the archive contains more than {MAX_INDEXED_ENTRIES} logs and node files")));
+        if self.indexed > MAX_NODE_FILES {
+            return Err(refused(format!("the archive contains more than {MAX_NODE_FILES} logs and node files")));
         }
         let too_large =
             || refused(format!("another {bytes} bytes would exceed the expansion limit for an archive of this size"));

@@ -9,6 +9,8 @@ mod portable;
 
 use std::fmt;
 use std::io::{self, BufRead as _, BufReader, Read};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 #[cfg(not(target_family = "wasm"))]
 use self::native as library;
@@ -18,6 +20,12 @@ use super::content::CompressionFormat;
 
 /// Number of compressed bytes read from the file at once.
 const INPUT_BUFFER_BYTES: usize = 128 * 1024;
+
+/// The size to which any compressed file of text may expand.
+const BASE_TEXT_BYTES: u64 = 256 << 20;
+
+/// Beyond that, limits the bytes of text for each compressed byte. Logs have about 20, and gzip gives a flood of one message 300.
+const MAX_TEXT_RATIO: u64 = 1000;
 
 /// Limits one read from a decoder. A decoder that fails cannot say how much of the buffer it filled, so up to this many
 /// good bytes are lost before the damage.
@@ -55,7 +63,7 @@ impl fmt::Display for DecompressionError {
         let description = match self.failure_kind {
             DecompressionErrorKind::Truncated => "is truncated",
             DecompressionErrorKind::Damaged => "is corrupt",
-            DecompressionErrorKind::TooLarge => "needs too much memory",
+            DecompressionErrorKind::TooLarge => "exceeds a limit",
         };
         write!(f, "compressed data {description} after {} bytes ({})", self.bytes_decoded, self.cause)
     }
@@ -78,6 +86,53 @@ pub(super) fn decode(format: CompressionFormat, raw: ByteStream) -> io::Result<B
         CompressionFormat::Xz => library::xz(input, needs_extra_memory)?,
     };
     Ok(limit_output(decoder, if needs_extra_memory { MAX_DECODER_MEMORY_BYTES } else { u64::MAX }))
+}
+
+/// Like [`decode`], for one file of text. It fails if the text exceeds both [`BASE_TEXT_BYTES`] and [`MAX_TEXT_RATIO`] times
+/// the compressed bytes that have been read, so that a small file cannot occupy the program for long.
+///
+/// # Errors
+/// Fails like [`decode`].
+pub(super) fn decode_text(format: CompressionFormat, raw: ByteStream) -> io::Result<ByteStream> {
+    let compressed_bytes = Arc::new(AtomicU64::new(0));
+    let decoder = decode(format, Box::new(CountingReader { inner: raw, count: Arc::clone(&compressed_bytes) }))?;
+    Ok(Box::new(RatioLimitedDecoder { decoder, compressed_bytes, bytes_decoded: 0 }))
+}
+
+struct CountingReader {
+    inner: ByteStream,
+    count: Arc<AtomicU64>,
+}
+
+impl Read for CountingReader {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.inner.read(buffer)?;
+        self.count.fetch_add(count as u64, Ordering::Relaxed);
+        Ok(count)
+    }
+}
+
+struct RatioLimitedDecoder {
+    decoder: ByteStream,
+    compressed_bytes: Arc<AtomicU64>,
+    bytes_decoded: u64,
+}
+
+impl Read for RatioLimitedDecoder {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        // The decoder has not used all of its input yet.
+        let used = self.compressed_bytes.load(Ordering::Relaxed).saturating_sub(INPUT_BUFFER_BYTES as u64);
+        if self.bytes_decoded > BASE_TEXT_BYTES.max(used.saturating_mul(MAX_TEXT_RATIO)) {
+            self.decoder = Box::new(io::empty());
+            let cause = format!("it expands to over {} MiB and {MAX_TEXT_RATIO} times its size", BASE_TEXT_BYTES >> 20);
+            let (bytes_decoded, failure_kind) =
+                (std::mem::take(&mut self.bytes_decoded), DecompressionErrorKind::TooLarge);
+            return Err(io::Error::other(DecompressionError { bytes_decoded, failure_kind, cause }));
+        }
+        let count = self.decoder.read(buffer)?;
+        self.bytes_decoded += count as u64;
+        Ok(count)
+    }
 }
 
 /// Wraps a decoder so that it fails with a [`DecompressionError`] after `max_bytes` of output.

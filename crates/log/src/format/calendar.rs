@@ -4,12 +4,14 @@
 //! it, or if the line encloses a server line with a full date. Otherwise, each line gets the latest date that the
 //! [`Calendar`] allows.
 
+use std::cell::LazyCell;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use chrono::{Datelike, NaiveDate, TimeDelta};
 
+use super::month::Months;
 use super::syslog;
 use crate::parse::line_prefix::parse_line_prefix;
 use crate::parse::timestamp::{self, Timestamp};
@@ -129,15 +131,17 @@ impl YearTracker {
     /// an SST script) do not end up in another year.
     pub(super) fn look_ahead(&mut self, text: &[u8]) {
         let (mut first, mut last, mut new_years, mut leap_day) = (None, None, 0, None);
-        for line in text.split(|byte| *byte == b'\n') {
-            let Some((envelope_time, message)) = syslog::parse_yearless_line(line) else {
+        let lines = || text.split(|byte| *byte == b'\n');
+        let first_stated = LazyCell::new(|| lines().find_map(|line| stated_date(syslog::parse_yearless_line(line)?.2)));
+        for line in lines() {
+            let Some((envelope_time, months, message)) = syslog::parse_yearless_line(line) else {
                 // Several logs may have been concatenated.
                 if let Some(timestamp) = parse_line_prefix(line).and_then(|prefix| prefix.timestamp) {
                     self.calendar.observe(timestamp.time.date());
                 }
                 continue;
             };
-            let date = envelope_time.time.date();
+            let date = months.nearest(envelope_time.time.date(), || first_stated.or(self.calendar.last_possible_day()));
             let first = *first.get_or_insert(date);
             new_years += last.replace(date).map_or(0, |last| year_step(last, date));
             if let Some(year) = server_year(message, date) {
@@ -154,9 +158,11 @@ impl YearTracker {
         }
     }
 
-    /// Returns `envelope_time` with its year. `text` is the message in the envelope.
-    pub(super) fn apply_year(&mut self, envelope_time: Timestamp, text: &[u8]) -> Timestamp {
-        let date = envelope_time.time.date();
+    /// Returns `envelope_time` with its year, and with the most likely of the `months`. `text` is the message in the envelope.
+    pub(super) fn apply_year(&mut self, envelope_time: Timestamp, months: Months, text: &[u8]) -> Timestamp {
+        let previous = self.previous.map(|(date, _)| date);
+        let reference = || stated_date(text).or(previous).or(self.calendar.last_possible_day());
+        let date = months.nearest(envelope_time.time.date(), reference);
         let stated_year = server_year(text, date);
         let year = stated_year.unwrap_or_else(|| self.infer_year(date));
         self.is_year_known |= stated_year.is_some();
@@ -186,7 +192,10 @@ impl YearTracker {
 /// Returns whether the first raw lines of a file have timestamps without a year, and no server line that states it.
 pub fn lacks_year(head: &[u8]) -> bool {
     let mut lines = head.split(|byte| *byte == b'\n').filter_map(syslog::parse_yearless_line).peekable();
-    lines.peek().is_some() && lines.all(|(timestamp, message)| server_year(message, timestamp.time.date()).is_none())
+    lines.peek().is_some()
+        && lines.all(|(timestamp, months, message)| {
+            server_year(message, months.nearest(timestamp.time.date(), || stated_date(message))).is_none()
+        })
 }
 
 /// Returns by how much the year changes between two consecutive lines, whose dates have the same placeholder year.
@@ -201,11 +210,16 @@ fn year_step(previous: NaiveDate, next: NaiveDate) -> i32 {
 /// Returns the year of an envelope's `date` if the enclosed `text` starts with a full date that is close to it. The two
 /// can be in different years if the server logs UTC and syslog does not.
 fn server_year(text: &[u8], date: NaiveDate) -> Option<i32> {
-    let (_, timestamp) = timestamp::parse_iso(text).or_else(|_| timestamp::parse_compact(text)).ok()?;
-    let stated = timestamp.time.date();
+    let stated = stated_date(text)?;
     let is_close =
         |year: &i32| date.with_year(*year).is_some_and(|date| (date - stated).num_days().abs() <= MAX_DISORDER_DAYS);
     [stated.year(), stated.year() - 1, stated.year() + 1].into_iter().find(is_close)
+}
+
+/// Returns the full date with which `text` starts, if any.
+fn stated_date(text: &[u8]) -> Option<NaiveDate> {
+    let (_, timestamp) = timestamp::parse_iso(text).or_else(|_| timestamp::parse_compact(text)).ok()?;
+    Some(timestamp.time.date())
 }
 
 fn is_leap_day(date: NaiveDate) -> bool {

@@ -375,8 +375,8 @@ impl EnvelopeDecoder {
         record_name(&mut self.source_names.pod, envelope.pod.as_deref());
         record_name(&mut self.source_names.container, envelope.container.as_deref());
         record_name(&mut self.source_names.unit, envelope.unit.as_deref());
-        if envelope.is_yearless {
-            envelope.timestamp = envelope.timestamp.map(|outer| self.years.apply_year(outer, &envelope.text));
+        if let Some(months) = envelope.yearless_months {
+            envelope.timestamp = envelope.timestamp.map(|outer| self.years.apply_year(outer, months, &envelope.text));
         }
         self.tracker.server = self.servers.resolve(&envelope);
         self.emit_boot_line(envelope.timestamp, out);

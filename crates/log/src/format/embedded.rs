@@ -10,6 +10,7 @@ use memchr::memmem;
 use super::envelope::Envelope;
 use super::heading;
 use super::python::unescape;
+use crate::damage::has_shape_of_record;
 use crate::parse::line_prefix::parse_line_prefix;
 
 /// How many `\n` escapes must be followed by a log line prefix for the line to count as an embedded log.
@@ -23,8 +24,13 @@ pub(super) fn parse(line: &[u8]) -> Option<Envelope<'_>> {
         return None;
     }
     let (start, quote) = find_opening_quote(line.get(..*ends.first()?)?);
-    let text = line.get(start..)?;
-    let text = &text[..quote.and_then(|quote| find_closing_quote(text, quote)).unwrap_or(text.len())];
+    let end = quote
+        .and_then(|quote| find_closing_quote(line.get(start..)?, quote))
+        .map_or(line.len(), |length| start + length);
+    // A quote within the first line of the log encloses nothing. In JSON, another field can have further lines.
+    let may_be_json = quote == Some(b'"') && !has_shape_of_record(line);
+    let is_within_log = !may_be_json && ends.iter().filter(precedes_log_line).any(|next| *next > end);
+    let text = if is_within_log { line } else { line.get(start..end)? };
     let lines: Vec<Vec<u8>> = split_at_escaped_newlines(text).map(unescape).collect();
     let host = heading::parse_host(line).map(Cow::Borrowed);
     Some(Envelope { host, text: Cow::Owned(lines.join(&b'\n')), ..Envelope::default() })

@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
+use super::month::Months;
 use crate::parse::timestamp::Timestamp;
 
 /// The UTF-8 byte order mark, which Windows editors put before the first line.
@@ -18,8 +19,8 @@ pub(super) struct Envelope<'a> {
     pub(super) text: Cow<'a, [u8]>,
     /// The time that the envelope gives, as opposed to a timestamp within the text.
     pub(super) timestamp: Option<Timestamp>,
-    /// Whether `timestamp` was printed without a year, so that the decoder has to infer it.
-    pub(super) is_yearless: bool,
+    /// If `timestamp` was printed without a year, the months that its name can stand for. The decoder infers the rest.
+    pub(super) yearless_months: Option<Months>,
     /// Whether the text continues in the next envelope of the same stream.
     pub(super) is_partial: bool,
     pub(super) stream: StdStream,

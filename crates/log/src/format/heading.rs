@@ -82,7 +82,54 @@ impl Headings {
     }
 }
 
-/// Returns whether `line` is a heading of any kind.
+/// A line that says where the following lines are from.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Heading<'a> {
+    /// The host, container or pod on which a command has run.
+    pub host: Option<&'a str>,
+    /// The file that was printed, or else the last word of the command.
+    pub path: Option<&'a str>,
+}
+
+impl<'a> Heading<'a> {
+    /// Parses a heading of any kind, or a command after a prompt that names no host.
+    pub fn parse(line: &'a [u8]) -> Option<Self> {
+        const PROGRAMS: [&str; 10] =
+            ["cat", "sudo", "ssh", "docker", "podman", "kubectl", "mariadb", "mysql", "more", "less"];
+        if let Some(path) = parse_file_mark(line) {
+            return Some(Self { host: None, path: Some(path) });
+        }
+        let host = parse_host(line).and_then(|host| str::from_utf8(host).ok());
+        if host.is_none() && !matches!(line, [b'$' | b'#', b' ', ..]) {
+            return None;
+        }
+
+        let command = str::from_utf8(line).ok().and_then(|line| line.split_once(['$', '#'])).unwrap_or_default().1;
+        let words = Vec::from_iter(command.split_whitespace().map(|word| word.trim_matches(['"', '\''])));
+        // A comment also begins with `#`.
+        let is_command = words.first().is_some_and(|program| PROGRAMS.contains(program));
+        (host.is_some() || is_command)
+            .then(|| Self { host: remote_target(&words).or(host), path: words.last().copied() })
+    }
+}
+
+/// Returns the host of an `ssh` command, or the container or pod of an `exec` command.
+fn remote_target<'a>(words: &[&'a str]) -> Option<&'a str> {
+    const OPTIONS_WITH_VALUE: [&str; 11] = ["-n", "--namespace", "-c", "-u", "-e", "-l", "-p", "-o", "-J", "-F", "-w"];
+    let program = words.iter().position(|word| matches!(*word, "ssh" | "exec"))?;
+    let mut arguments = words[program + 1..].iter();
+    while let Some(word) = arguments.next() {
+        if OPTIONS_WITH_VALUE.contains(word) || (*word == "-i" && words[program] == "ssh") {
+            arguments.next();
+        } else if !word.starts_with('-') {
+            let name = word.rsplit(['@', '/']).next()?;
+            return valid_name_if(name.as_bytes(), true).map(|_| name);
+        }
+    }
+    None
+}
+
+/// Returns whether `line` is a heading that names a host or a file.
 pub(super) fn is_heading(line: &[u8]) -> bool {
     parse_host(line).is_some() || parse_file_mark(line).is_some()
 }
@@ -152,6 +199,20 @@ mod tests {
             headings.observe(line.as_bytes());
             assert_eq!(headings.current(), Some(server.as_bytes()), "{line}");
         }
+    }
+
+    #[test]
+    fn command_that_runs_elsewhere_names_that_host() {
+        for (line, host) in [
+            ("root@db1:~# cat /var/lib/mysql/grastate.dat", Some("db1")),
+            ("me@laptop:~$ ssh -i key.pem root@db2 'cat /var/lib/mysql/grastate.dat'", Some("db2")),
+            ("$ kubectl exec -it -n prod pod/db-0 -c mariadb -- cat /var/lib/mysql/grastate.dat", Some("db-0")),
+            ("# cat /var/lib/mysql/grastate.dat", None),
+        ] {
+            let path = Some("/var/lib/mysql/grastate.dat");
+            assert_eq!(Heading::parse(line.as_bytes()), Some(Heading { host, path }), "{line}");
+        }
+        assert_eq!(Heading::parse(b"# GALERA saved state"), None);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use chrono::Datelike;
 use memchr::memchr;
 use nom::Parser;
 use nom::bytes::complete::{tag, take_until, take_while_m_n, take_while1};
@@ -10,6 +11,7 @@ use nom::combinator::opt;
 use nom::sequence::{delimited, preceded, terminated};
 
 use super::envelope::{BYTE_ORDER_MARK, Envelope, EnvelopeSpans, spans_from_envelope};
+use super::month::{self, Months};
 use crate::parse::line_prefix::parse_line_prefix;
 use crate::parse::timestamp::{self, PrefixResult, Timestamp};
 
@@ -17,7 +19,7 @@ use crate::parse::timestamp::{self, PrefixResult, Timestamp};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SyslogStyle {
     /// `Nov 24 07:43:17`, from RFC 3164 and `journalctl -o short`.
-    Yearless,
+    Yearless(Months),
     /// `2026-11-24T07:43:17+0000` without a fraction, from `journalctl -o short-iso`. Also covers `-o short-full`.
     IsoSeconds,
     /// `2026-11-24T07:43:17.123456+00:00`, the current default of rsyslog.
@@ -42,26 +44,20 @@ pub(super) fn parse(line: &[u8]) -> Option<(SyslogStyle, Envelope<'_>)> {
         return Some((SyslogStyle::Structured, envelope));
     }
     let (rest, (style, timestamp)) = parse_timestamp(rest).ok()?;
+    let yearless_months = if let SyslogStyle::Yearless(months) = style { Some(months) } else { None };
     // Reject the server's own lines: `2019-10-24T10:01:18.498862Z mysqld_safe WSREP: …` would parse as a host and a
     // program.
-    if style != SyslogStyle::Yearless && parse_line_prefix(line).is_some() {
+    if yearless_months.is_none() && parse_line_prefix(line).is_some() {
         return None;
     }
     let (text, (host, program, pid)) = parse_source(rest).ok()?;
     if host.is_none() && SEVERITIES.contains(&program) {
         let text = text.trim_prefix(b" ");
-        return Some((
-            style,
-            Envelope {
-                timestamp: Some(timestamp),
-                is_yearless: style == SyslogStyle::Yearless,
-                ..Envelope::from_text(text)
-            },
-        ));
+        return Some((style, Envelope { timestamp: Some(timestamp), yearless_months, ..Envelope::from_text(text) }));
     }
     let envelope = Envelope {
         timestamp: Some(timestamp),
-        is_yearless: style == SyslogStyle::Yearless,
+        yearless_months,
         host: host.map(Cow::Borrowed),
         program: Some(Cow::Borrowed(program)),
         pid: pid.map(Cow::Borrowed),
@@ -78,12 +74,12 @@ pub(super) fn envelope_spans(line: &[u8]) -> Option<EnvelopeSpans> {
     spans_from_envelope(line, parse(line)?.1)
 }
 
-/// Returns the timestamp and message of a line whose header has no year, or `None` for any other line.
-pub(super) fn parse_yearless_line(line: &[u8]) -> Option<(Timestamp, &[u8])> {
+/// Returns the timestamp, its possible months and the message of a line whose header has no year, or `None` for any other
+/// line.
+pub(super) fn parse_yearless_line(line: &[u8]) -> Option<(Timestamp, Months, &[u8])> {
     let (_, envelope) = parse(line)?;
-    let timestamp = envelope.timestamp.filter(|_| envelope.is_yearless)?;
     match envelope.text {
-        Cow::Borrowed(text) => Some((timestamp, text)),
+        Cow::Borrowed(text) => Some((envelope.timestamp?, envelope.yearless_months?, text)),
         Cow::Owned(_) => None,
     }
 }
@@ -97,14 +93,23 @@ fn parse_priority(input: &[u8]) -> PrefixResult<'_, &[u8]> {
 fn parse_timestamp(input: &[u8]) -> PrefixResult<'_, (SyslogStyle, Timestamp)> {
     match input.first() {
         Some(b'0'..=b'9') if input.get(4) == Some(&b'-') => parse_iso_time(input),
-        Some(b'0'..=b'9') => parse_unix_time(input),
-        _ => parse_yearless_time(input).or_else(|_| parse_full_time(input)),
+        Some(b'0'..=b'9') => parse_unix_time(input).or_else(|_| parse_localized_time(input)),
+        _ => parse_yearless_time(input).or_else(|_| parse_full_time(input)).or_else(|_| parse_localized_time(input)),
     }
 }
 
 fn parse_yearless_time(input: &[u8]) -> PrefixResult<'_, (SyslogStyle, Timestamp)> {
     let (rest, timestamp) = timestamp::parse_syslog(input, LEAP_YEAR)?;
-    Ok((rest, (SyslogStyle::Yearless, timestamp)))
+    Ok((rest, (SyslogStyle::Yearless(Months::only(timestamp.time.month())), timestamp)))
+}
+
+/// Parses `Dez 26 17:11:25`. The timestamp has the first of the possible months that has this day.
+fn parse_localized_time(input: &[u8]) -> PrefixResult<'_, (SyslogStyle, Timestamp)> {
+    let (months, rest) = month::parse(input).ok_or(nom::Err::Error(()))?;
+    // January has every day.
+    let (rest, in_january) = timestamp::parse_after_month(rest, LEAP_YEAR, 1)?;
+    let date = months.dates(LEAP_YEAR, in_january.time.day()).next().ok_or(nom::Err::Error(()))?;
+    Ok((rest, (SyslogStyle::Yearless(months), Timestamp { time: date.and_time(in_january.time.time()), ..in_january })))
 }
 
 fn parse_iso_time(input: &[u8]) -> PrefixResult<'_, (SyslogStyle, Timestamp)> {

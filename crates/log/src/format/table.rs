@@ -7,7 +7,7 @@ use std::fmt;
 use super::envelope::{self, Envelope, EnvelopeSpans};
 use super::json::JsonLogKind;
 use super::syslog::SyslogStyle;
-use super::{ansible, container, fluent_bit, journal_export, json, prefix, syslog};
+use super::{ansible, container, fluent_bit, heading, journal_export, json, prefix, syslog};
 use crate::parse::line_prefix::{LinePrefix, Producer, parse_line_prefix};
 use crate::parse::timestamp;
 
@@ -175,6 +175,9 @@ fn vote_plain(line: &[u8]) -> Option<FormatVote> {
     if ansible::parse(line).is_some() {
         return Some(FormatVote::For(LogFormat::Plain));
     }
+    if heading::is_heading(line) {
+        return Some(FormatVote::Abstain);
+    }
     match parse_line_prefix(line)? {
         // A leading `mysqld[812]: ` may be a custom prefix.
         LinePrefix { producer: Producer::Host, .. } => None,
@@ -201,7 +204,7 @@ fn vote_syslog(line: &[u8]) -> Option<FormatVote> {
         return Some(FormatVote::Abstain);
     }
     Some(FormatVote::For(match style {
-        SyslogStyle::Yearless | SyslogStyle::IsoFraction | SyslogStyle::Structured => LogFormat::Syslog,
+        SyslogStyle::Yearless(_) | SyslogStyle::IsoFraction | SyslogStyle::Structured => LogFormat::Syslog,
         SyslogStyle::IsoSeconds => LogFormat::JournaldIso,
         SyslogStyle::Unix => LogFormat::JournaldShort,
     }))

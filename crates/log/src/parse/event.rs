@@ -344,6 +344,7 @@ events! {
     /// directory logs no other line with that path.
     "test-file-refused" => TestFileRefused { directory: CompactString },
     /// `mysqld_safe Number of processes running now: 0` (`scripts/mysqld_safe.sh`), as soon as the server has died.
+    /// Also systemd's `Sent signal SIGKILL to main process 43 (mariadbd)`.
     "server-gone" => ServerGone,
     /// `[Entrypoint]: Starting temporary server` (`docker-entrypoint.sh`), `Starting mariadb in background` (Bitnami).
     "temporary-server" => TemporaryServer,

@@ -143,6 +143,17 @@ pub(crate) fn server_gone(message: &[u8]) -> Option<Event> {
     run_parser(rest_of_line, message)?.trim_ascii_end().ends_with(b"running now: 0").then_some(Event::ServerGone)
 }
 
+/// Reads `mariadb.service: Sent signal SIGKILL to main process 43 (mariadbd) on client request`, and the lines with which
+/// systemd kills a process after a timeout. The notice of the exit follows, but an excerpt can end before it.
+pub(crate) fn killed_by_systemd(message: &[u8]) -> Option<Event> {
+    let line = str::from_utf8(run_parser(rest_of_line, message)?).ok()?;
+    let (unit, action) = line.strip_prefix("systemd[1]: ")?.split_once(".service: ")?;
+    let is_kill = ["Sent signal", "Sending signal", "Killing process"].iter().any(|start| action.starts_with(start));
+    let is_server = ["mariadb", "mysql"].iter().any(|name| unit.starts_with(name))
+        && ["(mariadbd)", "(mysqld)"].iter().any(|name| action.contains(name));
+    (is_kill && is_server).then_some(Event::ServerGone)
+}
+
 /// Reads the line with which the entrypoint of a container image announces a server that it starts without Galera, to
 /// create accounts or upgrade the system tables.
 pub(crate) fn temporary_server(message: &[u8]) -> Option<Event> {

@@ -146,7 +146,12 @@ pub(crate) fn parse_separated(input: &[u8], separator: u8) -> PrefixResult<'_, T
 /// These have no year, so the caller supplies it.
 pub(crate) fn parse_syslog(input: &[u8], year: i32) -> PrefixResult<'_, Timestamp> {
     let (rest, month) = month_name(input)?;
-    let (rest, day) = one_or_two_digits(skip_spaces(expect_byte(rest, b' ')?))?;
+    parse_after_month(rest, year, month)
+}
+
+/// Parses what follows the month in such a timestamp, beginning with a space.
+pub(crate) fn parse_after_month(input: &[u8], year: i32, month: u32) -> PrefixResult<'_, Timestamp> {
+    let (rest, day) = one_or_two_digits(skip_spaces(expect_byte(input, b' ')?))?;
     let (rest, time) = time_parts(skip_spaces(expect_byte(rest, b' ')?))?;
     build_timestamp(rest, (year, month, day), time, None)
 }

@@ -23,21 +23,52 @@ pub struct Trigger {
     /// Set for frequent events that neither the timeline nor the state of a node depends on. The literal is then searched
     /// for only if a rule refers to this kind of event, and not long before the time window.
     pub on_demand_kind: Option<&'static str>,
+    /// Set for the frequent messages that all releases print alike, so that any other form shows an altered log.
+    pub form: Option<FixedForm>,
+}
+
+/// What every release prints for a message.
+#[derive(Clone, Copy, Debug)]
+pub enum FixedForm {
+    /// One line, whose last byte passes this test.
+    Line(fn(&u8) -> bool),
+    /// Several lines, of which the last has this text. A filter or an excerpt may have left out that line.
+    Lines(&'static str),
+}
+
+impl FixedForm {
+    /// Returns whether the message in `record` has been altered. `line` is the first line of that record, and `is_parsed`
+    /// says whether the parser has accepted it.
+    pub fn is_violated_by<'a>(self, line: &[u8], record: impl FnOnce() -> &'a [u8], is_parsed: bool) -> bool {
+        let contains = |text: &[u8], part: &str| memchr::memmem::find(text, part.as_bytes()).is_some();
+        let is_altered = match self {
+            Self::Line(can_end) => !is_parsed || !line.trim_ascii_end().last().is_some_and(can_end),
+            Self::Lines(last_words) => !is_parsed && contains(record(), last_words),
+        };
+        // Another program can use the same words.
+        is_altered && (contains(line, "WSREP") || contains(line, "Galera"))
+    }
+}
+
+impl Trigger {
+    const fn in_form(self, form: FixedForm) -> Self {
+        Self { form: Some(form), ..self }
+    }
 }
 
 /// Creates a trigger that applies only to the first line of a record.
 const fn first_line(literal: &'static str, parse: fn(&[u8]) -> Option<Event>) -> Trigger {
-    Trigger { literal, matches_any_line: false, parse, on_demand_kind: None }
+    Trigger { literal, matches_any_line: false, parse, on_demand_kind: None, form: None }
 }
 
 /// Creates a trigger that applies to any line of a record.
 const fn any_line(literal: &'static str, parse: fn(&[u8]) -> Option<Event>) -> Trigger {
-    Trigger { literal, matches_any_line: true, parse, on_demand_kind: None }
+    Trigger { literal, matches_any_line: true, parse, on_demand_kind: None, form: None }
 }
 
 /// Creates a first-line trigger that is active only if a rule refers to the event `kind`.
 const fn on_demand(literal: &'static str, parse: fn(&[u8]) -> Option<Event>, kind: &'static str) -> Trigger {
-    Trigger { literal, matches_any_line: false, parse, on_demand_kind: Some(kind) }
+    Trigger { literal, matches_any_line: false, parse, on_demand_kind: Some(kind), form: None }
 }
 
 /// All triggers, grouped by the component that prints the message.
@@ -63,6 +94,7 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line("Dumping buffer pool(s) to ", server::buffer_pool_file),
     first_line("Can't create test file ", server::test_file_refused),
     first_line("Number of processes running now: 0", server::server_gone),
+    any_line(" signal SIGKILL", server::killed_by_systemd),
     any_line("Starting temporary server", server::temporary_server),
     any_line("Starting mariadb in background", server::temporary_server),
     any_line(" the MySQL server used for post-processing ----", server::post_processing),
@@ -119,7 +151,7 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line(" changed identity ", gcomm::identity_changed),
     first_line("handshake failed, my group: '", gcomm::group_mismatch),
     first_line("last inactive check more than ", gcomm::inactive_check),
-    first_line("view(view_id(", gcomm::view),
+    first_line("view(view_id(", gcomm::view).in_form(FixedForm::Lines("})")),
     first_line("view((empty))", gcomm::view),
     first_line("Current view of cluster as seen by this node", gcomm::view),
     first_line("Read config:", provider::arbitrator_start),
@@ -133,16 +165,16 @@ pub const TRIGGERS: &[Trigger] = &[
     any_line("conflicting prims: ", gcomm::primaries_met),
     any_line("discarding other prim view: ", gcomm::primaries_met),
     first_line("Ignoring possible split-brain", gcomm::split_brain_allowed),
-    first_line("New COMPONENT: ", gcs::component),
+    first_line("New COMPONENT: ", gcs::component).in_form(FixedForm::Line(u8::is_ascii_digit)),
     first_line("New SELF-LEAVE", gcs::self_leave),
     first_line("Received self-leave message", gcs::self_leave),
     first_line("STATE EXCHANGE: ", gcs::state_exchange),
     first_line("STATE_EXCHANGE: ", gcs::state_exchange),
-    first_line("Quorum results:", gcs::quorum),
+    first_line("Quorum results:", gcs::quorum).in_form(FixedForm::Lines("group UUID")),
     first_line("Received NON-PRIMARY", gcs::non_primary),
     any_line("Reversing history: ", gcs::history_reversed),
     any_line("): states diverged", gcs::history_reversed),
-    first_line("Shifting ", gcs::shift),
+    first_line("Shifting ", gcs::shift).in_form(FixedForm::Line(|last| *last == b')')),
     first_line("Restored state ", gcs::restored),
     first_line(") synced with group", gcs::member_state),
     first_line(") desyncs itself from group", gcs::member_state),
@@ -156,7 +188,7 @@ pub const TRIGGERS: &[Trigger] = &[
     // A view starts with a line of 48 equals signs. Its first word, `View:`, is too short to search for.
     first_line("================================================", wsrep::server_view),
     first_line("New cluster view: global state: ", wsrep::cluster_view),
-    first_line("Server status change ", wsrep::status_change),
+    first_line("Server status change ", wsrep::status_change).in_form(FixedForm::Line(u8::is_ascii_lowercase)),
     first_line(" connected to cluster at position ", wsrep::server_connected),
     first_line(" synced with group", wsrep::server_synced),
     first_line("Synchronized with group", wsrep::synchronized),

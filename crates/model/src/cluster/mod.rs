@@ -101,6 +101,8 @@ pub struct ClusterModel<'a> {
     recoveries: BTreeMap<ClusterId, Vec<NaiveDateTime>>,
     /// The positions in the `grastate.dat` files.
     saved_positions: &'a [SavedPosition],
+    /// Whether an input that may be evidence was not read, or only in part.
+    has_unread_input: bool,
     /// The lineage of each log.
     lineages: Vec<DataLineage<'a>>,
     ongoing_splits: Vec<OngoingSplit>,
@@ -163,6 +165,12 @@ impl<'a> ClusterModel<'a> {
         model
     }
 
+    /// Records that an input which may be evidence was not read, or only in part.
+    pub fn add_unread_input(&mut self) {
+        self.has_unread_input = true;
+        self.data_histories.take();
+    }
+
     /// Returns the nodes that a log names.
     pub fn peers_in_log(&self, id: LogId) -> &LoggedPeers<'a> {
         &self.peers_in_logs[id.index()]
@@ -195,6 +203,7 @@ impl<'a> ClusterModel<'a> {
             misnamed_members: HashMap::default(),
             recoveries: BTreeMap::new(),
             saved_positions,
+            has_unread_input: false,
             ongoing_splits: ongoing_splits(&Vec::from_iter(logs), &lineages),
             lineages,
             backup_clients: Vec::new(),
@@ -366,8 +375,8 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns the end of all other logs if the last server of the latest log started long after that. No shared event
     /// confirms that server's clock, so no duration may be computed across this time.
-    pub fn end_of_confirmed_time(&self) -> Option<NaiveDateTime> {
-        let mut logs = Vec::from_iter(self.nodes().filter_map(|node| self.log_of(node)));
+    pub fn end_of_confirmed_time(&self, cluster: ClusterId) -> Option<NaiveDateTime> {
+        let mut logs = Vec::from_iter(self.nodes_of(cluster).filter_map(|node| self.log_of(node)));
         logs.sort_by_key(|log| log.end_time());
         let [.., other, latest] = logs[..] else { return None };
         let (others_end, started) = (other.end_time()?, latest.cluster_time(latest.last_process()?.started?.time)?);
@@ -375,8 +384,13 @@ impl<'a> ClusterModel<'a> {
     }
 
     /// Returns the time up to which a period that began at `from` and has not ended is known to have lasted.
-    pub fn end_of_open_period(&self, from: NaiveDateTime) -> Option<NaiveDateTime> {
-        self.end_of_confirmed_time().filter(|confirmed| from <= *confirmed).or(self.end_time())
+    pub fn end_of_open_period(&self, cluster: ClusterId, from: NaiveDateTime) -> Option<NaiveDateTime> {
+        self.end_of_confirmed_time(cluster).filter(|confirmed| from <= *confirmed).or(self.end_time_of(cluster))
+    }
+
+    /// Returns the latest time in any log of one cluster.
+    pub fn end_time_of(&self, cluster: ClusterId) -> Option<NaiveDateTime> {
+        self.logs.iter().filter(|log| log.cluster == cluster).filter_map(Log::end_time).max()
     }
 
     /// Returns the outage of `node` that a line belongs to: the one in progress, or a failure that follows the line

@@ -22,6 +22,13 @@ const MAX_INCLUDE_DEPTH: usize = 10;
 /// bound.
 const MAX_FILES: usize = 1000;
 
+/// Maximum number of options in one configuration. A server has fewer than a thousand different ones.
+const MAX_OPTIONS: usize = 10_000;
+
+/// The reason why a configuration that [exceeds a limit](Configuration::exceeds_limit) is not checked.
+pub const TOO_LARGE: &str =
+    "the configuration has more than 10,000 options or a file of 4 MiB, which is the limit, so it was not checked";
+
 /// Maximum number of files that are read although the server ignores them.
 const MAX_IGNORED_FILES: usize = 8;
 
@@ -82,6 +89,8 @@ pub struct Configuration {
     /// The included files that lack their first header, and the readable files in included directories for which
     /// [`is_misnamed_option_file`] is true.
     pub ignored_files: Vec<IgnoredFile>,
+    /// Whether the files are too large to be those of a server. They were not read to their end.
+    pub exceeds_limit: bool,
 }
 
 /// An option file that the server does not read because of its name, or because it lacks its first group header. The
@@ -189,7 +198,12 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
         });
         let mut group = String::new();
         let raw_lines: Vec<&[u8]> = text.split_inclusive(|byte| *byte == b'\n').collect();
+        self.configuration.exceeds_limit |= text.len() >= crate::kind::MAX_SMALL_FILE_BYTES;
         for parsed in parse_lines_from(&text, self.is_in_ignored_file) {
+            self.configuration.exceeds_limit |= self.configuration.options.len() > MAX_OPTIONS;
+            if self.configuration.exceeds_limit {
+                return;
+            }
             let mut position = FileLine { file: name.clone(), line: parsed.number, text: parsed.text };
             match parsed.line {
                 OptionFileLine::Group(name) => group = name.to_ascii_lowercase(),

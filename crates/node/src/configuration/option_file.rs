@@ -8,6 +8,9 @@ pub const MAX_LINE_BYTES: usize = 4094;
 /// The description of the error in a file that lacks its first group header.
 pub const OPTION_WITHOUT_GROUP: &str = "an option before the first [group]";
 
+/// The description of the error in a file that a Windows program has saved. The server takes the mark for an option.
+pub const STARTS_WITH_BYTE_ORDER_MARK: &str = "the file begins with a byte order mark; save it as UTF-8 without one";
+
 /// The parsed content of one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OptionFileLine {
@@ -58,6 +61,9 @@ fn parse_line(chunk: &[u8], in_group: bool) -> Option<OptionFileLine> {
         b'#' | b';' => None,
         b'!' => parse_directive(&chunk[1..]),
         b'[' => Some(parse_group(&chunk[1..])),
+        _ if !in_group && matches!(chunk, [0xef, 0xbb, 0xbf, ..] | [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) => {
+            Some(OptionFileLine::Invalid(STARTS_WITH_BYTE_ORDER_MARK))
+        }
         _ if !in_group => Some(OptionFileLine::Invalid(OPTION_WITHOUT_GROUP)),
         _ => Some(parse_setting(strip_comment(chunk))),
     }

@@ -19,6 +19,8 @@ use crate::text::{self, TextOptions};
 struct IncidentList<'a> {
     schema: &'static str,
     totals: Option<&'a IncidentTotals>,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    other_totals: &'a [IncidentTotals],
     incidents: Vec<ListedIncident<'a>>,
 }
 
@@ -62,7 +64,12 @@ pub fn write_json(out: &mut dyn Write, document: &Document) -> io::Result<()> {
     }
     crate::json::write(
         out,
-        &IncidentList { schema: "galera-rca/incidents/1", totals: document.totals.as_ref(), incidents },
+        &IncidentList {
+            schema: "galera-rca/incidents/1",
+            totals: document.totals.as_ref(),
+            other_totals: &document.other_totals,
+            incidents,
+        },
     )
 }
 

@@ -1,7 +1,9 @@
 //! Describes incidents and their totals, in the same words for every format.
 
 use galera_rca_document::data::DataAnswer;
-use galera_rca_document::incident::{Availability, EventKind, Incident, IncidentKind, KeyEvent, NodeOutage};
+use galera_rca_document::incident::{
+    Availability, EventKind, Incident, IncidentKind, IncidentTotals, KeyEvent, NodeOutage,
+};
 use galera_rca_document::node_id::NodeList;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, Document};
@@ -37,9 +39,19 @@ pub(crate) fn count_incidents(document: &Document) -> String {
 
 /// Returns the totals as labels with their sentences. A label has no sentences if there is nothing to say.
 pub(crate) fn totals(document: &Document) -> Vec<(&'static str, Vec<String>)> {
-    let Some(totals) = &document.totals else { return Vec::new() };
+    let all = Vec::from_iter(document.totals.iter().chain(&document.other_totals));
+    let mut fields = Vec::new();
+    for (totals, number) in all.iter().zip(1..) {
+        let heading = if all.len() > 1 { format!("Cluster {number} of {}: ", all.len()) } else { String::new() };
+        fields.extend(totals_of_cluster(totals, &heading));
+    }
+    fields
+}
+
+/// Returns the labels and sentences for one cluster. The period follows `heading`.
+fn totals_of_cluster(totals: &IncidentTotals, heading: &str) -> Vec<(&'static str, Vec<String>)> {
     let length = seconds((totals.to.instant() - totals.from.instant()).num_seconds());
-    let mut period = format!("{} ({length})", totals.from.format_range(Some(totals.to)));
+    let mut period = format!("{heading}{} ({length})", totals.from.format_range(Some(totals.to)));
     if totals.ssts > 0 {
         period = format!("{period}, with {}", count_with_noun(totals.ssts, "SST"));
     }

@@ -34,7 +34,7 @@ use thiserror::Error;
 
 use self::server_input::{Directory, ServerInput};
 use self::shared_lines::LineComparer;
-use crate::scanned_inputs::SessionProblem;
+use crate::problem::SessionProblem;
 
 /// Inputs whose contents allow two readings that need different answers. No report may be based on them.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

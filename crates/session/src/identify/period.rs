@@ -20,7 +20,7 @@ use super::same_server::{ServerGroup, has_other_pseudonyms};
 use super::server_input::{Directory, ServerInput};
 use super::shared_lines::{LineComparer, Lines};
 use super::{AmbiguousInputs, Identification, shown};
-use crate::scanned_inputs::SessionProblem;
+use crate::problem::{ProblemKind, SessionProblem};
 
 /// Decides for each group which of its logs and directories are used.
 pub(super) fn choose_evidence(
@@ -403,7 +403,7 @@ fn last_event(input: &ServerInput<'_>, is_wanted: impl Fn(&Event) -> bool) -> Op
 /// Reports a member that only outdated evidence shows, so that neither an all-clear nor a bootstrap passes over it.
 fn lacking_member_problem(input: &ServerInput<'_>, later: &Path) -> SessionProblem {
     let reason = format!("this node is outdated, and {} has nothing about it; collect all nodes again", shown(later));
-    SessionProblem { is_unusable_input: true, ..SessionProblem::unreadable(&input.path().to_string_lossy(), &reason) }
+    SessionProblem::new(ProblemKind::Unusable, &input.path().to_string_lossy(), &reason)
 }
 
 /// Returns whether the input is a journal that ends with a start of the server, but has none of its lines.
@@ -415,5 +415,5 @@ fn ends_with_unlogged_start(input: &ServerInput<'_>) -> bool {
 /// Reports a journal that outdates a collection, but does not show what the server has done since.
 fn lacking_server_log_problem(journal: &ServerInput<'_>) -> SessionProblem {
     let reason = "the server was started after its other files were saved; collect all nodes again";
-    SessionProblem { is_unusable_input: true, ..SessionProblem::unreadable(&journal.path().to_string_lossy(), reason) }
+    SessionProblem::new(ProblemKind::Unusable, &journal.path().to_string_lossy(), reason)
 }

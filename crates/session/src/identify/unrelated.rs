@@ -60,7 +60,11 @@ pub(super) fn remove_unrelated(inputs: &mut Vec<ServerInput<'_>>, result: &mut I
 /// An application logs the errors that the server returns. That is evidence only if there is no server log.
 fn is_of_other_program(input: &ServerInput<'_>, has_server_log: bool) -> bool {
     let Some(log) = input.log.filter(|log| !log.source.is_collected && !log.source.is_optional) else { return false };
-    if log.shares_files || !log.summary.recent.is_enabled || has_server_lines(log.summary) {
+    if log.shares_files
+        || is_known_to_be_evidence(log.summary)
+        || !log.summary.recent.is_enabled
+        || has_server_lines(log.summary)
+    {
         return false;
     }
     let lines = || known_lines(log.summary);
@@ -113,7 +117,13 @@ fn contains_any(line: &[u8], words: &[&str]) -> bool {
 /// Returns whether the input is a file of data, or has lines of a server without their times.
 fn may_be_notes(input: &ServerInput<'_>) -> bool {
     let Some(log) = input.log.filter(|log| log.source.node.is_none() && !log.source.is_collected) else { return false };
-    log.source.is_named_like_data() || (input.period.is_none() && has_server_lines(log.summary))
+    let is_like_notes = log.source.is_named_like_data() || (input.period.is_none() && has_server_lines(log.summary));
+    is_like_notes && !is_known_to_be_evidence(log.summary)
+}
+
+/// Returns whether an input without the dated lines of a server has a file of a node, or is a log that was not understood.
+fn is_known_to_be_evidence(log: &Log) -> bool {
+    log.files.iter().any(|file| file.has_pasted_file || file.is_altered_log())
 }
 
 /// Returns whether `input` shows no node, time or kind of message that the `logs` lack.

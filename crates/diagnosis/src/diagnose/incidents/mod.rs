@@ -210,7 +210,7 @@ impl ListedIncident<'_> {
     /// Returns the duration until the recovery or the end of the logs, unless the times go backward within the incident.
     fn seconds(&self, model: &ClusterModel<'_>) -> Option<i64> {
         let from = self.from?;
-        let end = if self.is_open { model.end_of_open_period(from).or(self.to) } else { self.to }?;
+        let end = if self.is_open { model.end_of_open_period(self.cluster, from).or(self.to) } else { self.to }?;
         let has_clock_step = self.outages.iter().any(|(node, outage)| node.has_clock_step_in(outage));
         (!has_clock_step).then(|| (end - from).num_seconds().max(0))
     }
@@ -288,10 +288,10 @@ impl ListedIncident<'_> {
         }
     }
 
-    /// Returns whether an outage of the main cluster began with the outage of a node in this incident.
+    /// Returns whether an outage of its cluster began with the outage of a node in this incident.
     fn has_cluster_outage(&self, cluster_outage: &ClusterOutage) -> bool {
         let start = Some(cluster_outage.from.instant());
-        self.cluster == ClusterId::MAIN && self.outages.iter().any(|(_, outage)| outage.start.at == start)
+        self.outages.iter().any(|(_, outage)| outage.start.at == start)
     }
 
     fn title_without_cause(&self, nodes: &[NodeId]) -> String {
@@ -315,19 +315,19 @@ fn write_outage(node: &NodeHistory<'_>, outage: &Outage) -> NodeOutage {
     }
 }
 
-/// Returns the periods in which no node of the main cluster served clients, in cluster time.
-pub(super) fn cluster_outages(model: &ClusterModel<'_>) -> Vec<ClusterOutage> {
+/// Returns the periods in which no node of a cluster served clients, in cluster time.
+pub(super) fn cluster_outages(model: &ClusterModel<'_>, cluster: ClusterId) -> Vec<ClusterOutage> {
     let mut written = Vec::new();
-    for outage in model.cluster_outages(ClusterId::MAIN) {
+    for outage in model.cluster_outages(cluster) {
         let to = outage.end.and_then(|end| end.at);
         let Some(from) = outage.earliest_start else { continue };
-        let Some(end) = to.or_else(|| model.end_of_open_period(from)) else { continue };
+        let Some(end) = to.or_else(|| model.end_of_open_period(cluster, from)) else { continue };
 
         // A node may be back in the second in which the last one leaves, as in a rolling restart.
         if to.is_none() || end - from >= CLOCK_SKEW {
             let seconds = (end - from).num_seconds().max(0);
             let uncertain_seconds = outage.latest_start.map(|latest| (latest - from).num_seconds());
-            let is_certain = to.is_some() || model.service_of_cluster(ClusterId::MAIN) == Answer::No;
+            let is_certain = to.is_some() || model.service_of_cluster(cluster) == Answer::No;
             written.push(ClusterOutage {
                 from: from.into(),
                 uncertain_seconds,
@@ -362,7 +362,8 @@ pub(super) fn blocked_commits(
         // The server logs nothing when it resumes, so a later status shows only that one retry has passed.
         let resumed = diagnosis.is_resolved().then_some(last.max(from + DISK_FULL_RETRY));
         let to = departure.into_iter().chain(resumed).min();
-        let seconds = to.or_else(|| model.end_of_open_period(from)).map_or(0, |end| (end - from).num_seconds());
+        let seconds =
+            to.or_else(|| model.end_of_open_period(incident.cluster, from)).map_or(0, |end| (end - from).num_seconds());
         if to.is_none() || seconds > CLOCK_SKEW.num_seconds() {
             let (from, to) = (from.into(), to.map(Into::into));
             periods.push(ClusterOutage { from, uncertain_seconds: None, to, seconds, is_certain: true });

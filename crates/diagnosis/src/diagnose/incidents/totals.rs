@@ -1,7 +1,7 @@
 //! Adds up the listed incidents: availability, gaps in the evidence, SSTs and recurring causes.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 use galera_rca_document::Document;
@@ -27,56 +27,72 @@ struct Period {
     to: NaiveDateTime,
 }
 
-/// Returns the totals of the main cluster within the requested time range, or `None` if its logs have no timestamps.
+/// Returns the totals of the main cluster within the requested time range, and those of the other clusters.
 pub(in crate::diagnose) fn totals(
     table: &RuleTable,
     model: &ClusterModel<'_>,
     document: &Document,
     read: ReadSummary,
+) -> (Option<IncidentTotals>, Vec<IncidentTotals>) {
+    let of_members = model.logs().iter().filter(|log| log.is_member() && log.cluster != ClusterId::MAIN);
+    let others = BTreeSet::from_iter(of_members.map(|log| log.cluster));
+    let totals_of = |cluster| totals_of_cluster(table, model, cluster, document, read);
+    (totals_of(ClusterId::MAIN), others.into_iter().filter_map(totals_of).collect())
+}
+
+/// Returns the totals of one cluster, or `None` if its logs have no timestamps in the requested time range.
+fn totals_of_cluster(
+    table: &RuleTable,
+    model: &ClusterModel<'_>,
+    cluster: ClusterId,
+    document: &Document,
+    read: ReadSummary,
 ) -> Option<IncidentTotals> {
-    let incidents = Vec::from_iter(document.incidents.iter().filter(|incident| incident.cluster == ClusterId::MAIN));
+    let incidents = Vec::from_iter(document.incidents.iter().filter(|incident| incident.cluster == cluster));
     let without_service =
         incidents.iter().flat_map(|incident| incident.cluster_outages.iter().chain(&incident.blocked_commits));
     let without_service = Vec::from_iter(without_service.map(|period| downtime(period.from, period.to)));
 
-    let Period { from: start, to: end } = period_of_evidence(model, &incidents, &without_service)?;
+    let Period { from: start, to: end } = period_of_evidence(model, cluster, &incidents, &without_service)?;
     let covered = Period { from: start.max(read.since.unwrap_or(start)), to: end.min(read.until.unwrap_or(end)) };
     if covered.to < covered.from {
         return None;
     }
 
     let forgotten_until = model.forgotten_until(table);
+    let confirmed_until = model.end_of_confirmed_time(cluster);
     let retained = Period {
         from: covered.from.max(forgotten_until.unwrap_or(start)),
-        to: covered.to.min(model.end_of_confirmed_time().unwrap_or(end)),
+        to: covered.to.min(confirmed_until.unwrap_or(end)),
     };
 
-    let nodes = model.nodes_of(ClusterId::MAIN).filter_map(|node| node_availability(node, &incidents, retained));
-    let sst_times = model.nodes_of(ClusterId::MAIN).flat_map(|node| &node.ssts).filter_map(|sst| sst.at);
+    let nodes = model.nodes_of(cluster).filter_map(|node| node_availability(node, &incidents, retained));
+    let sst_times = model.nodes_of(cluster).flat_map(|node| &node.ssts).filter_map(|sst| sst.at);
     let ssts = sst_times.filter(|at| (covered.from..=covered.to).contains(at)).count();
 
     Some(IncidentTotals {
         from: covered.from.into(),
         to: covered.to.into(),
-        cluster: cluster_availability(model, retained, without_service),
+        cluster: cluster_availability(model, cluster, retained, without_service),
         nodes: nodes.collect(),
-        gaps: describe_gaps(model, forgotten_until.filter(|until| *until > covered.from)),
+        gaps: describe_gaps(model, cluster, forgotten_until.filter(|until| *until > covered.from), confirmed_until),
         ssts,
-        recurring: recurring_causes(document),
+        recurring: recurring_causes(document, &incidents),
     })
 }
 
-/// Returns the period from the first line of the main cluster to the last line or the last change in its `incidents`.
+/// Returns the period from the first line of a cluster to the last line or the last change in its `incidents`.
 fn period_of_evidence(
     model: &ClusterModel<'_>,
+    cluster: ClusterId,
     incidents: &[&Incident],
     without_service: &[Downtime],
 ) -> Option<Period> {
-    let logs = model.logs().iter().filter(|log| log.cluster == ClusterId::MAIN);
+    let logs = model.logs().iter().filter(|log| log.cluster == cluster);
     let start = logs.filter_map(|log| log.cluster_time(log.files.iter().find_map(|file| file.first_time))).min()?;
 
     let last_recovery = without_service.iter().filter_map(|(_, end)| *end).max();
-    let end = model.end_time().max(last_recovery)?;
+    let end = model.end_time_of(cluster).max(last_recovery)?;
 
     // Only a collection may show an outage that began after the last line.
     let last_outage = incidents.iter().flat_map(|incident| &incident.outages).filter_map(|outage| outage.from).max();
@@ -107,14 +123,17 @@ fn first_service(node: &NodeHistory<'_>) -> Option<NaiveDateTime> {
 }
 
 /// Adds up the periods in which no node served clients, or a fault blocked the commits of all nodes.
-fn cluster_availability(model: &ClusterModel<'_>, period: Period, mut outages: Vec<Downtime>) -> Option<Availability> {
-    if !model.shows_cluster_outages(ClusterId::MAIN)
-        || model.data_nodes_of(ClusterId::MAIN).any(|node| node.log.is_none())
-    {
+fn cluster_availability(
+    model: &ClusterModel<'_>,
+    cluster: ClusterId,
+    period: Period,
+    mut outages: Vec<Downtime>,
+) -> Option<Availability> {
+    if !model.shows_cluster_outages(cluster) || model.data_nodes_of(cluster).any(|node| node.log.is_none()) {
         return None;
     }
 
-    let since = model.data_nodes_of(ClusterId::MAIN).filter_map(first_service).min();
+    let since = model.data_nodes_of(cluster).filter_map(first_service).min();
     outages.sort();
     // Commits may still have been blocked when the nodes went down.
     outages.dedup_by(|(start, end), (_, earlier_end)| {
@@ -152,7 +171,12 @@ fn availability(period: Period, in_service_since: Option<NaiveDateTime>, outages
 }
 
 /// Returns a sentence for each reason for which the totals may be incomplete.
-fn describe_gaps(model: &ClusterModel<'_>, forgotten_until: Option<NaiveDateTime>) -> Vec<String> {
+fn describe_gaps(
+    model: &ClusterModel<'_>,
+    cluster: ClusterId,
+    forgotten_until: Option<NaiveDateTime>,
+    confirmed_until: Option<NaiveDateTime>,
+) -> Vec<String> {
     let mut gaps = Vec::new();
     if let Some(until) = forgotten_until {
         gaps.push(format!(
@@ -161,23 +185,23 @@ fn describe_gaps(model: &ClusterModel<'_>, forgotten_until: Option<NaiveDateTime
             format_time(until)
         ));
     }
-    if let Some(end) = model.end_of_confirmed_time() {
+    if let Some(end) = confirmed_until {
         gaps.push(format!(
             "Only one log continues after {}, and its clock may be wrong. The durations exclude that period.",
             format_time(end)
         ));
     }
-    if model.cluster_outages(ClusterId::MAIN).iter().any(|outage| outage.latest_start.is_some()) {
+    if model.cluster_outages(cluster).iter().any(|outage| outage.latest_start.is_some()) {
         gaps.push("The servers died at an unknown time. The downtime counts from their last sign of life.".to_owned());
     }
 
-    for node in model.nodes_of(ClusterId::MAIN) {
+    for node in model.nodes_of(cluster) {
         if let Some(tail) = node.lost_tails().next_back() {
             gaps.push(sanitize(&format!("The log of {} has lost lines after {}.", node.name, format_time(tail.from))));
         }
     }
 
-    let without_log = model.data_nodes_of(ClusterId::MAIN).filter(|node| node.log.is_none());
+    let without_log = model.data_nodes_of(cluster).filter(|node| node.log.is_none());
     let without_log = Vec::from_iter(without_log.map(|node| node.name));
     if !without_log.is_empty() {
         gaps.push(sanitize(&format!("There is no log of {}.", format_name_list(&without_log))));
@@ -185,7 +209,7 @@ fn describe_gaps(model: &ClusterModel<'_>, forgotten_until: Option<NaiveDateTime
 
     for coverage in model.coverage() {
         let log = &model.logs()[coverage.log];
-        if log.cluster == ClusterId::MAIN {
+        if log.cluster == cluster {
             gaps.extend(describe_gaps_in_log(&log.node_id(), coverage));
         }
     }
@@ -215,9 +239,9 @@ fn format_time(time: NaiveDateTime) -> String {
     ReportTimestamp::from(time).format_date_time()
 }
 
-fn recurring_causes(document: &Document) -> Vec<RecurringCause> {
+fn recurring_causes(document: &Document, incidents: &[&Incident]) -> Vec<RecurringCause> {
     let mut by_rule: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    for incident in &document.incidents {
+    for incident in incidents {
         if let Some(root) = document.root_cause_of(incident) {
             by_rule.entry(&root.rule).or_default().push(incident.number);
         }

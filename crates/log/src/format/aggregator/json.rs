@@ -7,10 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::fields::{FieldId, FieldTree, ROOT};
+use super::partial::PartialMarks;
 use super::rows::{RowBatch, RowBuilder};
 use super::values::parse_json_string;
 
-const MAX_DEPTH: usize = 64;
+/// Limits how deeply objects and arrays may be nested. The replies of log stores have fewer than ten levels.
+pub(super) const MAX_DEPTH: usize = 256;
 
 /// How many bytes of an incomplete line are needed to decide whether it starts a document.
 const MIN_DOCUMENT_START_BYTES: usize = 32;
@@ -154,7 +156,14 @@ impl JsonExportParser {
                     self.add_scalar(Some(&text), table).map(|()| length)
                 }
             },
-            bracket @ (b'{' | b'[') if self.stack.len() < MAX_DEPTH => {
+            b'{' | b'[' if self.stack.len() >= MAX_DEPTH => {
+                table.is_too_deep = true;
+                Err(JsonTokenError::Invalid)
+            }
+            bracket @ (b'{' | b'[') => {
+                if self.stack.is_empty() {
+                    table.marks.begin_reply();
+                }
                 let (field, is_row) = self.begin_value(table)?;
                 self.stack.push(JsonContainer {
                     field,
@@ -219,6 +228,9 @@ impl JsonExportParser {
             is_row = true;
         }
         if let Some(value) = value {
+            if self.stack.len() <= PartialMarks::MAX_DEPTH {
+                table.observe_mark(field, value);
+            }
             if let Some(array) = self.current_array().filter(|_| !is_row)
                 && let Some((name, value)) = split_tag(value)
             {

@@ -62,10 +62,11 @@ impl ExportLabel {
     }
 
     /// Adds a new value from an entry whose message is `text`, and returns its ID. Returns `None` and rejects the label
-    /// if it has too many values, or if the value is too long or a timestamp.
+    /// if it has too many values, or if the value is too long, a timestamp or a program with its process id.
     pub(super) fn add(&mut self, value: &[u8], text: &[u8]) -> Option<LabelValueId> {
         self.is_rejected |=
             self.values.len() >= MAX_VALUES || value.len() > MAX_VALUE_BYTES || parse_timestamp(value).is_some();
+        self.is_rejected |= is_process(value);
         if self.is_rejected {
             return None;
         }
@@ -103,6 +104,14 @@ impl ExportLabel {
         let name = if name.iter().any(u8::is_ascii_alphabetic) { &name } else { value };
         String::from_utf8_lossy(name).trim_matches(['[', ']', ':']).to_owned()
     }
+}
+
+/// Returns whether a value is like `mariadbd[812]:`, with or without the colon.
+fn is_process(value: &[u8]) -> bool {
+    let pid = value.trim_suffix(b":").strip_suffix(b"]").and_then(|start| str::from_utf8(start).ok()?.rsplit_once('['));
+    pid.is_some_and(|(program, pid)| {
+        !program.is_empty() && !pid.is_empty() && pid.bytes().all(|byte| byte.is_ascii_digit())
+    })
 }
 
 fn segments(value: &[u8]) -> impl Iterator<Item = &[u8]> {

@@ -1,7 +1,7 @@
 //! Reads exports from any log aggregator and splits them into one log per server. An export consists of entries with
 //! fields. One field holds the log lines, and others (labels) identify the server.
 //!
-//! There is no vendor-specific code. The layout's parser turns bytes into rows, the message and timestamp fields are
+//! No layout belongs to a vendor. The layout's parser turns bytes into rows, the message and timestamp fields are
 //! recognized by their content, and each entry is assigned to a server by the labels that are inferred to identify
 //! servers. Damaged entries are skipped with a warning.
 
@@ -12,6 +12,7 @@ mod inference;
 mod json;
 mod label;
 mod layout;
+mod partial;
 mod resolver;
 mod roles;
 mod rows;
@@ -57,6 +58,21 @@ fn may_be_export(head: &[u8], grouping: &GroupingFields) -> bool {
     !layout::is_plain_log(sample) && (grouping.is_specified() || !layout::is_line_format(sample))
 }
 
+/// Returns the warning for a file whose `head` begins a JSON document with too many levels to be read as an export.
+pub(crate) fn depth_warning(head: &[u8]) -> Option<String> {
+    let sample = strip_bom(&head[..head.len().min(QUICK_SAMPLE_BYTES)]);
+    if !json::starts_document(sample) {
+        return None;
+    }
+    let mut table = RowBuilder::for_sample(Default::default());
+    json::JsonExportParser::default().read(sample, true, &mut table);
+    table.is_too_deep.then(describe_depth_limit)
+}
+
+fn describe_depth_limit() -> String {
+    format!("the JSON is nested more than {} levels deep, which is the limit; export only the entries", json::MAX_DEPTH)
+}
+
 fn strip_bom(head: &[u8]) -> &[u8] {
     head.trim_prefix(BYTE_ORDER_MARK)
 }
@@ -87,6 +103,8 @@ struct ExportOutput {
     servers: Vec<SourceServer>,
     lines: Vec<DecodedLines>,
     tracker: OriginTracker,
+    /// The number of elements in the lists of entries, whether or not they have a line.
+    entries: u64,
     /// The server index and timestamp of the latest entry, which its continuation lines inherit.
     latest: (Option<usize>, Option<Timestamp>),
 }
@@ -177,7 +195,14 @@ impl ExportReader {
                  cluster, or use --by FIELD"
             )
         });
+        let damaged = self.table.is_too_deep.then(describe_depth_limit).or(damaged);
         [self.fatal_error.clone(), damaged, too_many_servers].into_iter().flatten().collect()
+    }
+
+    /// Returns a message for the user if the export itself says that it lacks entries.
+    pub fn partial_notice(&self) -> Option<String> {
+        let mark = self.table.marks.describe(self.output.entries)?;
+        Some(format!("the export says that it is incomplete ({mark}); export all entries of the period"))
     }
 
     /// Returns whether `rows` come from several servers, or have the grouping fields that the user named.
@@ -221,7 +246,8 @@ impl ExportReader {
 
     /// Appends the text of each entry to the buffer of its server.
     fn emit(&mut self, rows: &RowBatch) {
-        let ExportOutput { servers, lines, tracker, latest } = &mut self.output;
+        let ExportOutput { servers, lines, tracker, entries, latest } = &mut self.output;
+        *entries += rows.rows.iter().filter(|row| !row.is_group && row.parent.is_some()).count() as u64;
         for entry in self.roles.entries(rows).filter(|_| self.fatal_error.is_none()) {
             if !entry.is_continuation() {
                 *latest = (self.resolver.resolve(entry), self.roles.timestamp(entry).or(latest.1));

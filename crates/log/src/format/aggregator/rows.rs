@@ -8,6 +8,7 @@ use std::ops::Range;
 use serde_json::Value;
 
 use super::fields::{FieldId, FieldTree, OVERFLOW, ROOT};
+use super::partial::PartialMarks;
 use super::values::{contains_server_line, logfmt_pairs, parse_envelope};
 
 /// A batch is finished once it reaches this size.
@@ -123,6 +124,9 @@ pub(super) struct RowBuilder {
     pub(super) line: u64,
     /// The first line in which something could not be parsed or stored.
     pub(super) first_damaged_line: Option<u64>,
+    /// Whether a JSON document has more levels than the parser follows.
+    pub(super) is_too_deep: bool,
+    pub(super) marks: PartialMarks,
     /// The finished batches, for the caller to take.
     pub(super) finished: Vec<RowBatch>,
     pub(super) batch: RowBatch,

@@ -1,0 +1,180 @@
+//! Recognizes the lines of a server that another program has altered beyond what the decoder can undo, as a word processor,
+//! a mail program or a spreadsheet does.
+//!
+//! Nothing here knows those programs. A line counts as unread if it has remains of a server's line without its prefix, if
+//! it is not text, if it is the rest of a wrapped line, or if it has a message of a fixed form that cannot be parsed ([`crate::parse::trigger::FixedForm`]).
+
+use std::sync::LazyLock;
+
+use arrayvec::ArrayVec;
+use regex::bytes::Regex;
+
+use crate::parse::line_prefix::parse_line_prefix;
+
+/// Encoded data has lines of at least this length.
+const MIN_ENCODED_BYTES: usize = 40;
+
+/// No line that a server or a script prints in one piece is this long and also has no space.
+const MIN_LONE_ENCODED_BYTES: usize = 512;
+
+/// The number of bytes at the end of a line by which two messages are told apart.
+const ENDING_BYTES: usize = 12;
+
+/// A time followed by a level in brackets of any spelling, or the end of a state change or of a membership message.
+static REMAINS: LazyLock<Regex> = LazyLock::new(|| {
+    let level = r#"\d\d.{1,6}\d\d.{1,6}\d\d.{0,48}[^\s"'=](?:Note|Warning|ERROR)[^\s"':,a-zA-Z]"#;
+    Regex::new(&format!(r"(?-u){level}|\(TO: -?\d+\)|my_idx = \d|memb_num = \d")).expect("a valid regex")
+});
+
+/// Returns whether a line has the date, the time and the level of the server where it prints them. This runs for most lines,
+/// so it looks at a few bytes and parses nothing.
+#[inline(always)]
+pub fn has_shape_of_record(line: &[u8]) -> bool {
+    /// Enough for a fraction of a second, a time zone and a thread id.
+    const MAX_BYTES_BEFORE_LEVEL: usize = 36;
+    let Some((time, rest)) = line.split_first_chunk::<19>() else { return false };
+    let has_time = matches!((time[0], time[4], time[10], time[13]), (b'0'..=b'9', b'-', b' ' | b'T', b':'));
+    has_time && time[11].is_ascii() && rest.array_windows().take(MAX_BYTES_BEFORE_LEVEL).any(|pair| pair == b" [")
+}
+
+/// Examines the consecutive lines of a block that lack the [shape of a record](has_shape_of_record).
+#[derive(Debug, Default)]
+pub struct DamageDetector {
+    /// The index of the last line that may be encoded data.
+    last_encoded: Option<usize>,
+    /// Whether the lines belong to a certificate or a key, which are encoded on purpose.
+    is_in_pem: bool,
+    /// The latest record that a line without an indent has continued.
+    last_break: LineBreak,
+    /// How many such records before it had its length, and each another text.
+    equal_breaks: usize,
+}
+
+/// The length and the last letters of a line.
+#[derive(Debug, Default)]
+struct LineBreak {
+    column: usize,
+    letters: ArrayVec<u8, ENDING_BYTES>,
+}
+
+impl DamageDetector {
+    /// Returns whether the line with this `index` in its block may have had something of the server that is lost.
+    /// `previous` is the line before it.
+    pub fn is_unread(&mut self, index: usize, previous: &[u8], line: &[u8]) -> bool {
+        // The server indents the further lines of a message with a tab.
+        if matches!(line, [] | [b'}', ..] | [b'\t', b'a'..=b'z', ..]) {
+            return false;
+        }
+        if line.starts_with(b"-----") {
+            self.is_in_pem = line.starts_with(b"-----BEGIN ");
+        }
+        if may_be_encoded(line) && !self.is_in_pem {
+            // One such line is the id of a container or a checksum.
+            let follows_another = self.last_encoded.replace(index) == index.checked_sub(1) && index > 0;
+            return follows_another || line.len() >= MIN_LONE_ENCODED_BYTES;
+        }
+        // A script indents the output of the server that it quotes.
+        let is_quoted = line.starts_with(b" ") || line.starts_with(b"\t");
+        let has_remains = || REMAINS.is_match(line) && !(is_quoted && has_shape_of_record(line.trim_ascii_start()));
+        let may_be_rest = !line.starts_with(b"\t") && has_shape_of_record(previous);
+        parse_line_prefix(line).is_none()
+            && ((may_be_rest && self.is_wrapped_after(previous)) || is_not_text(line) || has_remains())
+    }
+
+    /// Returns whether `record`, which a further line follows, is the third different one in a row to end in its column.
+    fn is_wrapped_after(&mut self, record: &[u8]) -> bool {
+        let letters =
+            ArrayVec::from_iter(record.iter().rev().take(ENDING_BYTES).copied().filter(u8::is_ascii_alphabetic));
+        // The server's own messages of several lines begin with a rule of equals signs, open a list, or differ only in numbers.
+        if letters.is_empty() || record.ends_with(b"{") {
+            return false;
+        }
+        let earlier = std::mem::replace(&mut self.last_break, LineBreak { column: record.len(), letters });
+        if earlier.column != record.len() {
+            self.equal_breaks = 0;
+        } else if earlier.letters != self.last_break.letters {
+            self.equal_breaks += 1;
+        }
+        self.equal_breaks >= 2
+    }
+}
+
+/// Returns whether a line has nothing but the digits and letters of Base64 or hexadecimal data.
+fn may_be_encoded(line: &[u8]) -> bool {
+    line.len() >= MIN_ENCODED_BYTES
+        && line.iter().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/' | b'='))
+        && line.iter().any(u8::is_ascii_digit)
+}
+
+/// Returns whether a line does not begin with a character, or has two bytes for each. A statement within a line can have any
+/// bytes, and a power loss leaves one run of zeros.
+fn is_not_text(line: &[u8]) -> bool {
+    const MAX_CHARACTER_BYTES: usize = 4;
+    let start = &line[..line.len().min(MAX_CHARACTER_BYTES)];
+    let lacks_character = start.utf8_chunks().next().is_some_and(|chunk| chunk.valid().is_empty());
+    lacks_character || matches!(line, [1..=255, 0, 1..=255, 0, ..])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn unread_lines(lines: &[&[u8]]) -> Vec<usize> {
+        let mut detector = DamageDetector::default();
+        let mut is_unread = |index: usize| {
+            !has_shape_of_record(lines[index])
+                && detector.is_unread(index, lines[index.saturating_sub(1)], lines[index])
+        };
+        (0..lines.len()).filter(|index| is_unread(*index)).collect()
+    }
+
+    #[test]
+    fn altered_lines_of_a_server_are_unread() {
+        for line in [
+            &b"\"2026-11-24 19:26:44 2 [Note] WSREP: Requesting state transfer: success, donor: 0\""[..],
+            b"2026-11-24%2019%3A26%3A44%200%20%5BERROR%5D%20Aborting",
+            b"2026-11-24 19:26:44 0 \\[ERROR\\] Aborting",
+            b"2026-11-24\xa0 7:26:44 0 [Note] WSREP: gcomm: connected",
+            b"ting SYNCED -> OPEN (TO: 19)",
+            b"\xa0\xa0\xa0 version\xa0 = 6,",
+            b"2\x000\x002\x006\x00",
+        ] {
+            assert_eq!(unread_lines(&[line]), [0], "{}", line.escape_ascii());
+        }
+    }
+
+    #[test]
+    fn ordinary_lines_are_not() {
+        let lines: [&[u8]; _] = [
+            b"2026-11-24 19:26:44 0 [Note] WSREP: A message that no release has printed",
+            b"2026-11-24T19:26:44.123456+01:00 12 [Warning] [MY-000000] [Galera] text",
+            b"/usr/sbin/mariadbd(my_print_stacktrace+0x2e)[0x55d0c0ffee00]",
+            b"root@db1:~# tail -n 50 /var/log/mysql/error.log",
+            b"{\"time\":\"2026-11-24T19:26:44Z\",\"level\":\"ERROR\",\"msg\":\"probe failed\"}",
+            b"[2026-11-24 19:26:44] production.ERROR: gone away",
+            b"sh[812]: WSREP: Failed to start mysqld for wsrep recovery: '2026-11-24 19:26:44 0 [Note] Starting",
+            "\u{25cf} mariadb.service - MariaDB 10.11.19 database server".as_bytes(),
+            b"\t2026-11-24 19:26:44 0 [Warning] Could not increase number of max_open_files",
+            b"=================================================",
+        ];
+        assert_eq!(unread_lines(&lines), [0; 0]);
+    }
+
+    #[test]
+    fn different_records_that_end_in_one_column_are_wrapped() {
+        let unread_after = |messages: [&str; 3]| {
+            let records = messages.map(|message| format!("2026-11-24 19:26:44 0 [Note] {message}"));
+            unread_lines(&Vec::from_iter(records.iter().flat_map(|record| [record.as_bytes(), b"rest"])))
+        };
+        assert_eq!(unread_after(["Starting Mar", "WSREP: Loadi", "InnoDB: Comp"]), [5]);
+        assert_eq!(unread_after(["Conflict 101", "Conflict 102", "Conflict 103"]), [0; 0]);
+        assert_eq!(unread_after(["9a03,3) memb {", "9b03,4) memb {", "9c03,5) memb {"]), [0; 0]);
+    }
+
+    #[test]
+    fn encoded_data_is_unread_unless_it_is_an_id_or_a_certificate() {
+        let data = &b"MjAyNi0xMS0yNCAxOToyNjo0NCAwIFtFUlJPUl0gQWJvcnRpbmcK"[..];
+        assert_eq!(unread_lines(&[data, b"text", data, data]), [3]);
+        assert_eq!(unread_lines(&[b"-----BEGIN CERTIFICATE-----", data, data, b"-----END CERTIFICATE-----"]), [0; 0]);
+    }
+}
