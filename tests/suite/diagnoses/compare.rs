@@ -115,6 +115,7 @@ fn each_fault_is_blamed_on_its_node() {
         (&[("123", "invoice\t\t0", "invoice\t\t1")], "sequence-unsafe node1, node2, node3"),
         (&[("2", "Aria\t0", "Aria\t2")], "local-rows-differ node2"),
         (&[("123", "Aria\t0", "Aria\t2")], "local-rows node1, node2, node3"),
+        (&[("12", "Aria\t0", "CSV\t2"), ("3", "Aria\t0", "CSV\t5")], "local-rows node1, node2, node3"),
         (&[("123", "Aria\t0", "Aria\t2"), ("123", "WSREP_MODE\t\t", "WSREP_MODE\t\tREPLICATE_ARIA")], ""),
         (&[("2", CHANNELS_END, STOPPED)], "replica-without-position node2"),
         (&[("2", CHANNELS_END, STOPPED), ("2", "slave_pos\t\t", "slave_pos\t\t9-1-5")], "replica-stopped node2"),

@@ -348,10 +348,11 @@ fn describe_local_rows(nodes: &[Node<'_>], schema: &str, name: &str, facts: &[Ob
         return None;
     }
     let engine = &sizes.first()?.part;
-    let counts = Vec::from_iter(sizes.iter().map(|size| size.value.as_str()));
+    // The server reports two rows for a CSV table that it has not read since its start.
+    let counts = Vec::from_iter(sizes.iter().map(|size| if engine == "CSV" { "unknown" } else { size.value.as_str() }));
 
     let holders: Vec<&Node<'_>> =
-        nodes.iter().zip(&counts).filter(|(_, count)| **count != "0").map(|(node, _)| node).collect();
+        nodes.iter().zip(&sizes).filter(|(_, size)| size.value != "0").map(|(node, _)| node).collect();
     let first_holder = holders.first()?.catalog;
     let is_replicated = nodes.iter().all(|node| replicates_engine(node.catalog, engine));
     let are_equal = counts.iter().all(|count| *count == counts[0]);
@@ -369,8 +370,8 @@ fn describe_local_rows(nodes: &[Node<'_>], schema: &str, name: &str, facts: &[Ob
 
     let object = format!("{schema}.{name}");
     let mut evidence = Vec::new();
-    for (node, size) in nodes.iter().zip(&sizes) {
-        evidence.push(node.cite(Some(*size), format!("{object}: {engine}, {} rows", size.value)));
+    for ((node, size), count) in nodes.iter().zip(&sizes).zip(&counts) {
+        evidence.push(node.cite(Some(*size), format!("{object}: {engine}, {count} rows")));
     }
 
     Some(Observation {
