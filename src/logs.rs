@@ -442,7 +442,7 @@ impl AnalysisArgs {
             scanned.local_configuration = local_log::configuration(&scanned.logs);
             local_log::add_kolla_host(&mut scanned);
         }
-        scanned.problems.iter().for_each(|problem| terminal::print_message(&problem.text));
+        scanned.problems.iter().for_each(|problem| terminal::print_message(problem.message()));
         Ok(scanned)
     }
 

@@ -35,7 +35,7 @@ pub fn run(options: &OpenArgs) -> Result<u8> {
     analysis.ensure_incident_exists()?;
     let Analysis { document, scanned } = analysis;
     for problem in &scanned.problems {
-        terminal::print_message(&problem.text);
+        terminal::print_message(problem.message());
     }
     if live.is_drained() && document.diagnoses.is_empty() && scanned.logs.iter().all(|log| log.index.row_count() == 0) {
         terminal::print_message("the input contains no log lines");

@@ -2,7 +2,7 @@
 //! a mail program or a spreadsheet does.
 //!
 //! Nothing here knows those programs. A line counts as unread if it has remains of a server's line without its prefix, if
-//! it is not text, if it is the rest of a wrapped line, or if it has a message of a fixed form that cannot be parsed ([`crate::parse::trigger::FixedForm`]).
+//! it is not text, if it is cut or the rest of a wrapped line, or if it has a message of a fixed form that cannot be parsed ([`crate::parse::trigger::FixedForm`]).
 
 use std::sync::LazyLock;
 
@@ -19,6 +19,18 @@ const MIN_LONE_ENCODED_BYTES: usize = 512;
 
 /// The number of bytes at the end of a line by which two messages are told apart.
 const ENDING_BYTES: usize = 12;
+
+/// The number of bytes at the start of a message by which two messages are told apart.
+const OPENING_BYTES: usize = 20;
+
+/// A record that is no longer has no room for a word after its time, its level and its subsystem.
+const MAX_PREFIX_BYTES: usize = 40;
+
+/// The [weight](WidestRecords::weight) from which records of one length are no coincidence.
+const MIN_WEIGHT_OF_CUT: usize = 8;
+
+/// The number of shorter records in a row that end the search for further records of one length.
+const MAX_SHORTER_RECORDS: usize = 4;
 
 /// A time followed by a level in brackets of any spelling, or the end of a state change or of a membership message.
 static REMAINS: LazyLock<Regex> = LazyLock::new(|| {
@@ -37,7 +49,7 @@ pub fn has_shape_of_record(line: &[u8]) -> bool {
     has_time && time[11].is_ascii() && rest.array_windows().take(MAX_BYTES_BEFORE_LEVEL).any(|pair| pair == b" [")
 }
 
-/// Examines the consecutive lines of a block that lack the [shape of a record](has_shape_of_record).
+/// Examines the lines of a block in their order.
 #[derive(Debug, Default)]
 pub struct DamageDetector {
     /// The index of the last line that may be encoded data.
@@ -48,6 +60,19 @@ pub struct DamageDetector {
     last_break: LineBreak,
     /// How many such records before it had its length, and each another text.
     equal_breaks: usize,
+    widest: WidestRecords,
+}
+
+/// The longest of the recent records.
+#[derive(Debug, Default)]
+struct WidestRecords {
+    column: usize,
+    /// How many shorter records have followed the last of them.
+    shorter_since: usize,
+    /// The first letters of their different messages.
+    openings: Vec<ArrayVec<u8, OPENING_BYTES>>,
+    /// One for each different message, and two if it has a mark of omission.
+    weight: usize,
 }
 
 /// The length and the last letters of a line.
@@ -58,11 +83,12 @@ struct LineBreak {
 }
 
 impl DamageDetector {
-    /// Returns whether the line with this `index` in its block may have had something of the server that is lost.
-    /// `previous` is the line before it.
+    /// Returns whether a line without the [shape of a record](has_shape_of_record) may have had something of the server that is
+    /// lost. `index` is its position in the block, and `previous` the line before it.
     pub fn is_unread(&mut self, index: usize, previous: &[u8], line: &[u8]) -> bool {
-        // The server indents the further lines of a message with a tab.
-        if matches!(line, [] | [b'}', ..] | [b'\t', b'a'..=b'z', ..]) {
+        // The server indents the further lines of a message with a tab. After the brace that ends a dump of its state, it
+        // prints the next record without a line break.
+        if matches!(line.trim_ascii_start(), [] | [b'}', ..]) || matches!(line, [b'\t', b'a'..=b'z', ..]) {
             return false;
         }
         if line.starts_with(b"-----") {
@@ -81,6 +107,24 @@ impl DamageDetector {
             && ((may_be_rest && self.is_wrapped_after(previous)) || is_not_text(line) || has_remains())
     }
 
+    /// Returns whether many different records end in the column of this one, and none beyond it, as on the screen of a pager.
+    #[inline]
+    pub fn is_cut(&mut self, record: &[u8]) -> bool {
+        let widest = &mut self.widest;
+        if record.len() < widest.column && widest.shorter_since < MAX_SHORTER_RECORDS {
+            widest.shorter_since += 1;
+            return false;
+        }
+        widest.shorter_since = 0;
+        if record.len() != widest.column {
+            (widest.column, widest.weight) = (record.len(), 0);
+            widest.openings.clear();
+        } else if widest.weight < MIN_WEIGHT_OF_CUT {
+            widest.add(record);
+        }
+        widest.weight >= MIN_WEIGHT_OF_CUT
+    }
+
     /// Returns whether `record`, which a further line follows, is the third different one in a row to end in its column.
     fn is_wrapped_after(&mut self, record: &[u8]) -> bool {
         let letters =
@@ -96,6 +140,20 @@ impl DamageDetector {
             self.equal_breaks += 1;
         }
         self.equal_breaks >= 2
+    }
+}
+
+impl WidestRecords {
+    fn add(&mut self, record: &[u8]) {
+        let message = record.iter().skip_while(|byte| **byte != b']').take(OPENING_BYTES);
+        // One message can begin with different ids.
+        let opening = message.copied().filter(|byte| byte.is_ascii_alphabetic() && !byte.is_ascii_hexdigit()).collect();
+        if record.len() <= MAX_PREFIX_BYTES || !self.openings.contains(&opening) {
+            let ending = &record[record.len().saturating_sub(ENDING_BYTES)..];
+            let has_mark = ending.ends_with(b">") || memchr::memmem::find(ending, "…".as_bytes()).is_some();
+            self.weight += if has_mark { 2 } else { 1 };
+            self.openings.push(opening);
+        }
     }
 }
 
@@ -156,6 +214,7 @@ mod tests {
             "\u{25cf} mariadb.service - MariaDB 10.11.19 database server".as_bytes(),
             b"\t2026-11-24 19:26:44 0 [Warning] Could not increase number of max_open_files",
             b"=================================================",
+            b" }2026-11-24 19:26:44 0 [ERROR] WSREP: exception from gcomm, backend must be restarted",
         ];
         assert_eq!(unread_lines(&lines), [0; 0]);
     }
@@ -169,6 +228,19 @@ mod tests {
         assert_eq!(unread_after(["Starting Mar", "WSREP: Loadi", "InnoDB: Comp"]), [5]);
         assert_eq!(unread_after(["Conflict 101", "Conflict 102", "Conflict 103"]), [0; 0]);
         assert_eq!(unread_after(["9a03,3) memb {", "9b03,4) memb {", "9c03,5) memb {"]), [0; 0]);
+    }
+
+    #[test]
+    fn many_different_records_of_one_length_are_cut() {
+        let cut_among = |messages: &[&str]| {
+            let mut detector = DamageDetector::default();
+            let records = messages.iter().map(|message| format!("2026-11-24 19:26:44 0 [Note] WSREP: {message}"));
+            records.filter(|record| detector.is_cut(record.as_bytes())).count()
+        };
+        assert_eq!(cut_among(&["Shiftin>", "Non-pri>", "ok", "Server >", "wsrep_n>", "Failed >", "Failed >"]), 2);
+        assert_eq!(cut_among(&["Shifting", "Non-prim", "Server s", "wsrep_no", "Failed t"]), 0);
+        assert_eq!(cut_among(&["(1a2b) x", "(3c4d) x", "Failed t"].repeat(9)), 0);
+        assert_eq!(cut_among(&["S"; 10]), 2);
     }
 
     #[test]

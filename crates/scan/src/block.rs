@@ -226,6 +226,8 @@ impl<'a> BlockScan<'a> {
         if candidates.needs_evaluation || !candidates.is_explained {
             if !has_shape_of_record(self.lines.text()) {
                 self.examine_other_line();
+            } else if self.damage.is_cut(self.lines.text()) {
+                self.add_unread_line();
             }
             candidates.has_level_marker = candidates.has_level_marker || self.lines.has_warning();
             if candidates.needs_evaluation || candidates.has_level_marker {

@@ -91,7 +91,7 @@ pub(crate) fn to_problem(problem: &InputProblem) -> Option<SessionProblem> {
         _ if problem.may_hide_evidence() && rotation_number(problem.path()) == 0 => ProblemKind::Unusable,
         _ => ProblemKind::Unrelated,
     };
-    Some(SessionProblem { input: problem.path().display().to_string(), text: problem.to_string(), kind })
+    Some(SessionProblem::with_text(kind, &problem.path().display().to_string(), problem.to_string()))
 }
 
 /// An iterator over the blocks of a list of files, with an end step after each file.

@@ -3,6 +3,7 @@
 use galera_rca_document::printable::{printable, truncate_chars};
 use galera_rca_input::STDIN;
 use galera_rca_log::block::file_line_number;
+use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::log::LogFileStats;
 
 /// Limits the quotation of a line that was not understood.
@@ -33,12 +34,20 @@ pub struct SessionProblem {
     /// The message, which names the input, the problem and what to do.
     pub text: String,
     pub kind: ProblemKind,
+    /// The message with the start of the line that it is about. No report has it, because redaction does not understand that
+    /// line either.
+    text_with_quotation: Option<String>,
 }
 
 impl SessionProblem {
     /// Creates a remark about an input, which does not change the verdict.
     pub fn note(input: &str, text: String) -> Self {
-        Self { input: input.to_owned(), text, kind: ProblemKind::Note }
+        Self::with_text(ProblemKind::Note, input, text)
+    }
+
+    /// Creates a problem whose `text` already names the input.
+    pub(crate) fn with_text(kind: ProblemKind, input: &str, text: String) -> Self {
+        Self { input: input.to_owned(), text, kind, text_with_quotation: None }
     }
 
     /// Creates the problem of an input that cannot be analyzed. `reason` is printed after the input's name.
@@ -48,19 +57,27 @@ impl SessionProblem {
 
     /// Creates a problem of any kind. `reason` is printed after the input's name.
     pub(crate) fn new(kind: ProblemKind, input: &str, reason: &str) -> Self {
-        Self { input: input.to_owned(), text: format!("{}: {}", show(input), printable(reason.as_bytes())), kind }
+        Self::with_text(kind, input, format!("{}: {}", show(input), printable(reason.as_bytes())))
     }
 
-    /// Returns the problem of a file whose unread lines could hide a failure, if it has such lines.
-    pub(crate) fn of_unread_lines(file: &LogFileStats) -> Option<Self> {
-        let line = file.unread.first_of_concern(file.lines)?;
-        let text = format!(
-            "{}:{} is not plain text: '{}'. Save the log as text, with its lines as the server wrote them.",
-            show(&file.path),
-            file_line_number(line.number),
-            truncate_chars(&printable(&line.text), MAX_QUOTED_CHARS)
-        );
-        Some(Self { input: file.path.clone(), text, kind: ProblemKind::PartlyUnderstood })
+    /// Returns the problem of a file whose unread lines could hide a failure, if it has such lines. `later_lines` of the file
+    /// are in other entries.
+    pub(crate) fn of_unread_lines(file: &LogFileStats, later_lines: u64) -> Option<Self> {
+        const ADVICE: &str = "Save the log as text, with its lines as the server wrote them.";
+        let line = file.unread.first_of_concern(file.lines + later_lines)?;
+        let fault = format!("{}:{} is not plain text", show(&file.path), file_line_number(line.number));
+
+        // An intact prefix would fill the quotation.
+        let quoted = printable(parse_line_prefix(&line.text).map_or(&line.text[..], |prefix| prefix.message));
+        Some(Self {
+            text_with_quotation: Some(format!("{fault}: '{}'. {ADVICE}", truncate_chars(&quoted, MAX_QUOTED_CHARS))),
+            ..Self::with_text(ProblemKind::PartlyUnderstood, &file.path, format!("{fault}. {ADVICE}"))
+        })
+    }
+
+    /// Returns the message for standard error.
+    pub fn message(&self) -> &str {
+        self.text_with_quotation.as_deref().unwrap_or(&self.text)
     }
 
     /// Returns whether something that the user has passed was not analyzed.

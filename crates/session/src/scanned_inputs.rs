@@ -520,15 +520,22 @@ fn add_unread_lines(logs: &mut [Summarizer<'_>], problems: &mut Vec<SessionProbl
         reported.insert(problem.input.clone());
     }
 
-    for file in logs.iter_mut().flat_map(|summarizer| &mut summarizer.log.files) {
-        if (has_database_lines(file) || file.is_altered_log())
-            && !reported.contains(&file.path)
-            && let Some(problem) = SessionProblem::of_unread_lines(file)
-        {
-            reported.insert(file.path.clone());
-            problems.push(problem);
+    for files in logs.iter_mut().map(|summarizer| &mut summarizer.log.files) {
+        for (index, file) in files.iter().enumerate().filter(|(_, file)| file.unread.count > 0) {
+            // A file that is merged with another one has several entries.
+            let later_entries = files[index + 1..].iter().filter(|entry| entry.path == file.path);
+            if (has_database_lines(file) || file.is_altered_log())
+                && !reported.contains(&file.path)
+                && let Some(problem) =
+                    SessionProblem::of_unread_lines(file, later_entries.map(|entry| entry.lines).sum())
+            {
+                reported.insert(file.path.clone());
+                problems.push(problem);
+            }
         }
-        file.is_partly_read = reported.contains(&file.path);
+        for file in files {
+            file.is_partly_read = reported.contains(&file.path);
+        }
     }
 }
 

@@ -18,11 +18,15 @@ use crate::support::{Sandbox, assert_phrases, read_sample};
 /// Alters one line, which is given without its newline. The number is a width between 30 and 130.
 type Alteration = fn(&str, usize) -> Vec<u8>;
 
-/// Ways in which programs wrap, prefix, escape and encode lines.
-const ALTERATIONS: [(&str, Alteration); 20] = [
+/// Ways in which programs wrap, cut, prefix, escape and encode lines.
+const ALTERATIONS: [(&str, Alteration); 21] = [
     ("hard wrap", |line, width| rows(line, width, "")),
     ("soft line breaks", |line, width| rows(line, width, "=")),
     ("frame", |line, width| rows(&format!("{line:width$}"), width, "\u{2502}")),
+    ("pager", |line, width| match line.floor_char_boundary(width.min(100) / 2 + 30) {
+        end if end < line.len() => format!("{}>\n", &line[..end]).into(),
+        _ => format!("{line}\n").into(),
+    }),
     ("word wrap", |line, width| word_wrapped(line, width).into()),
     ("quotation", |line, _| format!("> {line}\n").into()),
     ("label", |line, _| format!("stderr: {line}\n").into()),
@@ -165,7 +169,7 @@ fn message_names_the_first_line_that_is_not_plain_text() {
         .expect("a view");
     assert_phrases(
         &screen.stderr,
-        &[&format!("node1.log:{line} is not plain text: '2026-11-24"), "Save the log as text"],
+        &[&format!("node1.log:{line} is not plain text: 'view(view_id("), "Save the log as text"],
         &[],
     );
 
@@ -194,6 +198,23 @@ fn partly_understood_log_keeps_its_failure_and_proves_nothing_for_a_start() {
     assert_eq!(document.outcome(Severity::Error), ExitOutcome::Findings);
     assert_ne!(json!(document.data)["answer"], "none-lost");
     assert_phrases(&start_of(document), &["--before-restart"], &["grastate.dat"]);
+}
+
+#[test]
+fn no_report_quotes_a_line_that_was_not_understood() {
+    let (sandbox, logs) = (Sandbox::new(), plain_logs("samples/opt-unknown-key"));
+    sandbox.write("node1.log", logs["node1.log"].clone() + &"card 4111111111111111 (TO: 5)\n".repeat(3));
+    let report = sandbox.run(&["report", "--format=json", "node1.log"]);
+    assert_phrases(&report.text(), &["is not plain text"], &["4111111111111111"]);
+}
+
+#[test]
+fn lines_that_real_servers_have_joined_are_plain_text() {
+    // Real servers print a record after a dump without a line break, and two writers can cut each other's lines.
+    for name in ["bootstrap/second-component-has-closed", "openstack/interrupted-recovery-has-no-unit"] {
+        let screen = Sandbox::new().run_at_root(&["--brief", &format!("tests/incidents/{name}/evidence.tar.xz")]);
+        assert_phrases(&(screen.text() + &screen.stderr), &["FAILURE"], &["not plain text"]);
+    }
 }
 
 #[test]

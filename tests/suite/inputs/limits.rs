@@ -43,7 +43,7 @@ fn compressed_file_that_expands_too_far_is_refused() {
     sandbox.write("error.log.xz", frame.repeat(500));
     let run = sandbox.run(&["error.log.xz"]);
     assert_eq!(run.code, 2);
-    assert_phrases(&run.stderr, &["error.log.xz", "expands to over 256 MiB and 1000 times its size"], &[]);
+    assert_phrases(&run.stderr, &["error.log.xz", "expands to over 64 MiB and 1000 times its size"], &[]);
 }
 
 #[test]

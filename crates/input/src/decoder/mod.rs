@@ -22,7 +22,7 @@ use super::content::CompressionFormat;
 const INPUT_BUFFER_BYTES: usize = 128 * 1024;
 
 /// The size to which any compressed file of text may expand.
-const BASE_TEXT_BYTES: u64 = 256 << 20;
+const BASE_TEXT_BYTES: u64 = 64 << 20;
 
 /// Beyond that, limits the bytes of text for each compressed byte. Logs have about 20, and gzip gives a flood of one message 300.
 const MAX_TEXT_RATIO: u64 = 1000;

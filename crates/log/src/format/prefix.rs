@@ -208,7 +208,8 @@ impl PrefixPattern {
     }
 
     fn match_line<'a>(&self, line: &'a [u8], matching: WordMatching) -> Option<PrefixMatch<'a>> {
-        let (prefix, rest) = line.split_at_checked(matched_len(&self.text, line, matching)?)?;
+        let length = context_prefix_len(&self.text, line).or_else(|| matched_len(&self.text, line, matching))?;
+        let (prefix, rest) = line.split_at_checked(length)?;
         if !self.has_program {
             return Some((prefix, None, rest));
         }
@@ -273,6 +274,18 @@ fn matched_len(pattern: &[u8], line: &[u8], matching: WordMatching) -> Option<us
     Some(line.len() - rest.len())
 }
 
+/// Returns the length of the prefix that `grep -C` gives a line of context, if its matching lines have `pattern`:
+/// `db1.log-11-` for `db1.log:12:`.
+fn context_prefix_len(pattern: &[u8], line: &[u8]) -> Option<usize> {
+    let mut rest = line;
+    for field in pattern.strip_suffix(b":")?.split(|byte| *byte == b':') {
+        let digits = rest.iter().take_while(|byte| byte.is_ascii_digit()).count();
+        let is_number = digits > 0 && field.iter().all(u8::is_ascii_digit);
+        rest = if is_number { &rest[digits..] } else { rest.strip_prefix(field)? }.strip_prefix(b"-")?;
+    }
+    Some(line.len() - rest.len())
+}
+
 /// Splits off the first token, which is a word, a run of spaces or one punctuation character.
 fn split_token(text: &[u8]) -> (&[u8], &[u8]) {
     let run = |belongs: &dyn Fn(&u8) -> bool| text.iter().position(|byte| !belongs(byte)).unwrap_or(text.len());
@@ -308,6 +321,15 @@ mod tests {
         let lines = ["> 2026-11-24  7:43:17 0 [Note] x", ">         at gcomm/src/pc.cpp", ">", "> \tmember", "reply"];
         let expected = ["2026-11-24  7:43:17 0 [Note] x", "        at gcomm/src/pc.cpp", "", "\tmember", "bare: reply"];
         assert_eq!(strip_prefixes(&lines), expected);
+    }
+
+    #[test]
+    fn context_lines_of_grep_lose_their_prefix_too() {
+        let record = "2026-11-24  7:43:17 0 [Note] x";
+        for (matching, context) in [("12:", "9-"), ("db-1.log:", "db-1.log-"), ("db-1.log:12:", "db-1.log-9-")] {
+            let lines = [format!("{matching}{record}"), format!("{context}{record}"), format!("{context}sh: 1: no")];
+            assert_eq!(strip_prefixes(&lines.each_ref().map(String::as_str)), [record, record, "sh: 1: no"]);
+        }
     }
 
     #[test]
