@@ -15,8 +15,9 @@ pub(crate) fn number_plan(plan: &mut Plan) {
         && last.offers_continuation
     {
         if last.action == Action::Collect && last.subject.is_none() && last.outline != Outline::Omitted {
-            last.outline =
-                Outline::Phrase("Collect all nodes, and follow that new plan. The runbook has a manual bootstrap too.");
+            last.outline = Outline::Phrase(
+                "Collect all nodes, and follow that new plan. Use the manual bootstrap of the runbook only if you cannot.",
+            );
         }
         // These recoveries only prepare the collection, and the manual bootstrap has its own.
         for recovery in earlier.iter_mut().filter(|step| step.action == Action::RecoverPosition) {

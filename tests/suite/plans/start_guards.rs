@@ -76,6 +76,20 @@ fn rows_from_a_run_without_galera_are_saved_even_after_an_ist() {
     assert_phrases(&check, &["refused: db3 may have data that the others lack"], &["can be restarted."]);
 }
 
+#[test]
+fn rows_behind_a_filter_or_from_an_import_allow_only_a_start_by_ist() {
+    for incident in ["filtered-rows-on-a-stopped-node", "imported-rows-on-a-stopped-node"] {
+        let archive = format!("tests/incidents/data-loss/{incident}/evidence.tar.xz");
+        let steps = document_in(repo_root(), std::slice::from_ref(&archive)).plan.expect("a plan").steps;
+        let mut before_start = steps.iter().take_while(|step| step.action != Action::Start);
+        assert!(before_start.any(|step| step.question == Some(Question::JoinsByIst)), "{incident}");
+
+        let check = Sandbox::new().run_at_root(&["check", &archive, "--before-restart", "db3"]);
+        assert_ne!(check.code, 0, "{incident}");
+        assert_phrases(&check.text(), &["rows of db3 that were never replicated"], &[]);
+    }
+}
+
 /// A host whose server programs are scripts. `sudo` runs its arguments, and the unit is stopped.
 struct FakeHost(Sandbox);
 
@@ -86,6 +100,7 @@ impl FakeHost {
             ("sudo", r#"case $1 in */mariadbd) exec cat recovery.txt ;; *) exec "$@" ;; esac"#),
             ("systemctl", r#"if [ "$1" = is-active ]; then echo inactive; else echo STARTED; fi"#),
             ("galera_new_cluster", "echo STARTED"),
+            ("my_print_defaults", "cat options.txt"),
             ("journalctl", r#"echo "$@" >journalctl.arguments; cat journal.txt"#),
         ];
         for (name, script) in programs {
@@ -206,6 +221,21 @@ fn short_command_refuses_a_table_that_is_not_replicated() {
     for file in ["shop/visits.MYD", "shop/visits.MAD", "shop/visits.ARZ", "shop/visits.CSV"] {
         assert!(!starts_with(file), "{file}");
     }
+}
+
+#[test]
+fn short_command_refuses_a_filter_of_the_binary_log() {
+    let host = FakeHost::new();
+    let start = host.start_of(Node { is_data_proven: true, ..host.node("db2", Condition::Down) });
+    host.write_state(UUID, 7, 0);
+    let starts_with = |option: &str| {
+        host.0.write("options.txt", format!("--wsrep_on=ON\n{option}\n"));
+        host.prints(&start.run.concat(), "STARTED")
+    };
+    assert_eq!(
+        ["--binlog_format=ROW", "--binlog_ignore_db=shop", "--binlog-do-db=shop"].map(starts_with),
+        [true, false, false]
+    );
 }
 
 #[test]

@@ -14,7 +14,7 @@ use crate::check::live::status_observations;
 use crate::check::node_files::{HostEnv, NodeFiles};
 use crate::check::stall::sample::NodeSample;
 use crate::check::status::attribution::StatusByNode;
-use crate::check::{NodeConfig, durability};
+use crate::check::{NodeConfig, durability, setting_differences};
 use crate::matching::rule_match::RuleMatch;
 use crate::write::summary::summarize_cluster;
 
@@ -47,6 +47,12 @@ impl<'a> NodeEvidence<'a> {
             observations.push(uncited_observation(node, LiveFact::ClientPortClosed));
         }
         observations.extend(configurations.iter().flat_map(membership_observations));
+        let catalogs = files.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog));
+        for node in
+            setting_differences::nodes_with_row_filter(&setting_differences::of_nodes(&configurations, catalogs))
+        {
+            observations.push(LiveObservation { node, fact: LiveFact::RowFilter, citation: None });
+        }
         observations.extend(durability::observations(files, &configurations, &statuses.snapshots));
         observations.extend(status_observations(&statuses.snapshots));
 

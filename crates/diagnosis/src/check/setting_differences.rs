@@ -70,6 +70,13 @@ pub(crate) fn compare(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
     compare_settings(nodes, false)
 }
 
+/// Returns the names of the nodes that keep the rows of some databases out of their write-sets.
+pub(crate) fn nodes_with_row_filter(nodes: &[NodeSettings<'_>]) -> Vec<String> {
+    let is_filter = |difference: &Difference| difference.effect().is_some_and(SettingEffect::keeps_rows_local);
+    let values = compare(nodes).into_iter().filter(is_filter).flat_map(|difference| difference.values);
+    values.filter(|value| !value.key.is_empty()).map(|value| value.node).collect()
+}
+
 /// Works like [`compare`], but includes the settings that cannot make the data differ, such as limits and the SST method.
 pub(crate) fn compare_all(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
     compare_settings(nodes, true)

@@ -103,8 +103,8 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
              without its data. Run galera-rca collect for a recovery plan."
         ),
         Doubt::UnreplicatedRows => format!(
-            "{node} has a table of another engine than InnoDB, or has run without Galera, so an SST may erase rows that were \
-             never replicated. Run galera-rca collect for a recovery plan."
+            "An SST may erase rows of {node} that were never replicated: from a table of another engine than InnoDB, a \
+             filter such as binlog_ignore_db, an imported tablespace, or a run without Galera. Run galera-rca collect for a recovery plan."
         ),
         Doubt::MayHaveUniqueData => format!("The evidence does not show that the others have all data of {node}."),
         Doubt::UnseenFork => format!(

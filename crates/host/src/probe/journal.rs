@@ -20,6 +20,9 @@ pub(crate) const SERVER_UNITS: [&str; 4] = ["mariadb.service", "mysql.service", 
 const SST_IDENTIFIERS: [&str; 5] =
     ["-wsrep-sst-joiner", "-wsrep-sst-donor", "-innobackupex-backup", "-innobackupex-apply", "-innobackupex-move"];
 
+/// The syslog identifiers of `mysqld_safe` and of the server that it starts, which runs outside of the units.
+const START_SCRIPT_IDENTIFIERS: [&str; 2] = ["mysqld_safe", "mysqld"];
+
 /// The output format. Its times are local, like those of the server.
 const TEXT_FORMAT: &str = "--output=short-iso-precise";
 
@@ -188,7 +191,7 @@ pub fn may_have_server_entries() -> bool {
     is_database_host || spawn(&["-n", "1"]).and_then(Child::wait_with_output).is_ok_and(|last| !last.stdout.is_empty())
 }
 
-/// Returns the `journalctl` arguments that select the entries of `units`, the entries about them, and the SST messages.
+/// Returns the `journalctl` arguments that select the entries of `units`, the entries about them, and the messages of the scripts.
 /// The options `-u` and `-t` cannot be used, because together they select only the entries that match both.
 pub(crate) fn journal_matches(units: &[&str]) -> Vec<String> {
     let mut matches = Vec::new();
@@ -196,7 +199,8 @@ pub(crate) fn journal_matches(units: &[&str]) -> Vec<String> {
         matches.extend(units.iter().map(|unit| format!("{field}={unit}")));
         matches.push("+".to_owned());
     }
-    matches.extend(SST_IDENTIFIERS.iter().map(|identifier| format!("SYSLOG_IDENTIFIER={identifier}")));
+    let identifiers = SST_IDENTIFIERS.iter().chain(&START_SCRIPT_IDENTIFIERS);
+    matches.extend(identifiers.map(|identifier| format!("SYSLOG_IDENTIFIER={identifier}")));
     matches
 }
 

@@ -71,6 +71,8 @@ pub enum LiveFact {
     Durability(Durability),
     /// `pc.weight` in the node's option files.
     Weight(u8),
+    /// A setting of the node, such as `binlog_ignore_db`, keeps the rows of some databases out of its write-sets.
+    RowFilter,
     /// The member UUIDs with which the servers of the node's peers answer on their group ports.
     PeerIds(Vec<String>),
 }
@@ -162,6 +164,8 @@ pub struct LiveEvidence<'a> {
     pub cluster_address: Option<&'a [String]>,
     pub durability: Durability,
     pub configured_weight: Option<u32>,
+    /// See [`LiveFact::RowFilter`].
+    pub has_row_filter: bool,
     /// See [`LiveFact::PeerIds`].
     pub peer_ids: &'a [String],
     /// The server is a member and takes no part in a state transfer, but has not answered a query in time.
@@ -305,6 +309,7 @@ impl<'a> ClusterModel<'a> {
             LiveFact::Supervision(supervision) => node.live.supervision = Some(supervision),
             LiveFact::Durability(durability) => node.live.durability = *durability,
             LiveFact::Weight(weight) => node.live.configured_weight = Some(u32::from(*weight)),
+            LiveFact::RowFilter => node.live.has_row_filter = true,
             LiveFact::Probe(probe) => node.live.probe = Some(*probe),
             LiveFact::Collection(collection) => node.live.collection = Some(collection),
             LiveFact::PeerIds(ids) => node.live.peer_ids = ids,

@@ -337,7 +337,7 @@ impl Steps<'_> {
             OpenQuestion::Cause => ("the cause", "Collect all nodes to find the cause, and follow that new plan:"),
             OpenQuestion::PrimaryComponent => (
                 "whether a node is Primary, or which one has the highest seqno and must be bootstrapped",
-                "Collect all nodes to find the one to bootstrap, if none is Primary:",
+                "Collect all nodes. The new plan bootstraps only if none is Primary:",
             ),
             OpenQuestion::Data => (
                 "which node has which transactions",

@@ -247,7 +247,7 @@ pub enum Operation {
     RequireNoConnection,
     /// Fails if a start of the server has succeeded since the time `{command}`.
     RequireNoLaterStart,
-    /// Fails if a database of a user has a table whose rows Galera does not replicate, and prints its files.
+    /// Fails if Galera does not replicate the rows of a user's table, and prints the files or the options that show it.
     RequireReplicatedTables,
     /// Fails after [`Self::RecordDeletion`].
     RequireFirstDeletion,

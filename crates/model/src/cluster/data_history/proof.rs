@@ -6,10 +6,11 @@
 use std::collections::BTreeSet;
 
 use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::timestamp::Timestamp;
 
 use super::{BootstrapPoint, DataHistory, Formation, Standing};
-use crate::cluster::{ClusterModel, NodeHistory};
+use crate::cluster::{ClusterModel, Moment, NodeHistory};
 use crate::facts::LogFact;
 use crate::identity::id::is_same_id;
 use crate::ids::ClusterId;
@@ -58,7 +59,28 @@ impl<'a> ClusterModel<'a> {
     pub fn may_have_unreplicated_rows(&self, node: &NodeHistory<'_>) -> bool {
         let data = self.data_history_of(node.cluster).and_then(|history| history.node(node.name));
         node.live.collection.is_some_and(|collection| collection.has_other_engines == Some(true))
+            || node.live.has_row_filter
             || data.is_some_and(|data| data.has_kept_local_run && !data.is_member)
+            || self.has_own_import(node)
+    }
+
+    /// Returns whether the node has imported a tablespace since its last SST, and no peer is known to have imported it too.
+    fn has_own_import(&self, node: &NodeHistory<'_>) -> bool {
+        let imports = |node: &NodeHistory<'_>| {
+            let Some((id, log)) = node.log.zip(self.log_of(node)) else { return Vec::new() };
+            let mut kept = Vec::new();
+            for timed in log.event_log.local_changes.iter() {
+                let line = Moment::new(self.logs(), id, timed.position());
+                if matches!(timed.event, Event::TablespaceImported { .. })
+                    && !node.ssts.iter().any(|sst| line.is_above(*sst))
+                {
+                    kept.push(timed.event.clone());
+                }
+            }
+            kept
+        };
+        let peers = || self.data_nodes_of(node.cluster).filter(|peer| peer.name != node.name);
+        imports(node).iter().any(|import| !peers().any(|peer| imports(peer).contains(import)))
     }
 
     /// Returns the time on the node's own clock at which its evidence ends, for a node that is out of service.
