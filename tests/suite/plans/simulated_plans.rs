@@ -325,6 +325,15 @@ fn link_is_restored_only_after_a_comparison_of_the_running_servers() {
     run_without_harm([201_485, 204_643, 208_282].into_iter().flat_map(|seed| seeded_ends(seed..seed + 1)).collect());
 }
 
+/// A node that was bootstrapped beside the cluster has the highest seqno, and one log does not show that fork.
+#[test]
+fn manual_bootstrap_of_a_fork_erases_no_other_node() {
+    for (history, evidence) in seeded_ends(309_660..309_661) {
+        let harms = format!("{:?}", Trial::run(&history, evidence).harms);
+        assert!(harms.contains("LeftBehind") && !harms.contains("LostWrites"), "{harms}");
+    }
+}
+
 #[test]
 fn outdated_node_without_quorum_is_stopped_before_the_last_members_return() {
     use ClusterAction::{AttemptStart, Isolate, Kill, Stop};

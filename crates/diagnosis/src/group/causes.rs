@@ -133,7 +133,13 @@ fn of_outage<'d>(
     cause.lacks_bootstrap = !waiting.is_empty();
     if cause.lacks_bootstrap && !state.is_some_and(|state| state.tags.contains(&Tag::MembersAbsent)) {
         cause.nodes = Vec::from_iter(BTreeSet::from_iter(cause.nodes.iter().chain(waiting.clone()).cloned()));
-        cause.statements.push(Statement::NoBootstrap(waiting));
+        // A cluster also lacks a bootstrap if nobody has tried to start it.
+        let is_idle = |node: &NodeId| {
+            let has_ended = |state| matches!(state, OperationalState::Stopped | OperationalState::Killed);
+            document.now.iter().any(|status| status.node == *node && has_ended(status.state))
+        };
+        let started = Vec::from_iter(waiting.into_iter().filter(|node| !is_idle(node)));
+        cause.statements.extend((!started.is_empty()).then_some(Statement::NoBootstrap(started)));
     }
     (has_reason || state.is_some()).then_some(cause)
 }

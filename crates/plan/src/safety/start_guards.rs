@@ -82,10 +82,10 @@ impl<'a> Simulation<'a> {
         if node.is_data_proven || (is_compared && (node.has_own_history || !is_check_useful)) {
             StartGuard::StateFile(expected_state(node))
         } else if is_check_useful {
-            let peers = self.state.nodes.iter().filter(|peer| is_compared && peer.id != node.id);
-            let without = peers.map(|peer| &peer.id).chain(&self.state.choices.without);
             // Positions that a person has compared do not show a fork among the nodes without a log.
             let is_history_known = is_compared && self.state.only_log.is_none();
+            let peers = self.state.nodes.iter().filter(|peer| is_history_known && peer.id != node.id);
+            let without = peers.map(|peer| &peer.id).chain(&self.state.choices.without);
             StartGuard::OwnCheck {
                 without: without.cloned().collect(),
                 compared_state: is_history_known.then(|| expected_state(node)),
