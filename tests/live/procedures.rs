@@ -95,6 +95,8 @@ fn run_printed_commands(node: &TestNode, directory: &Path, commands: &[&str]) {
     fs::copy(node.config_path(), home.join(".my.cnf")).expect("copied");
     // The log of MariaDB 10.11 does not name the data directory, so the operator fills it in.
     let script = commands.join("\n").replace("<datadir>", &node.data_dir().to_string_lossy());
+    // The servers of all tests share one host, and differ in their loopback addresses.
+    let script = script.replace("TCP-LISTEN:4567", &format!("TCP-LISTEN:4567,bind={}", node.address));
     // The tests have no systemd, and run these commands only on stopped servers.
     let script = format!("systemctl() {{ echo inactive; }}\n{script}");
     let output = Command::new("sh")

@@ -49,7 +49,8 @@ fn full_report_orders_its_sections_and_explains_each_term_once() {
 fn terminal_gets_the_first_screen_and_long_output_is_paged() {
     require_programs(&["script"]);
     let on_terminal = |rows: u16, pager: &str, option: &str| {
-        let line = format!("stty cols 80 rows {rows}; \"$PROGRAM\" samples/tls-untrusted-ca --color=never {option}");
+        let line =
+            format!("stty cols 80 rows {rows}; \"$PROGRAM\" samples/tls-untrusted-ca/node3.log --color=never {option}");
         let mut script = Command::new("script");
         script.args(["-qec", &line, "/dev/null"]).current_dir(repo_root()).stdin(Stdio::null());
         script.envs([
