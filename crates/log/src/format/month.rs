@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use chrono::{Datelike, NaiveDate};
 
 /// Limits the name of a month in UTF-8, with the spaces that pad it.
-const MAX_NAME_BYTES: usize = 48;
+const MAX_NAME_BYTES: usize = 72;
 
 /// Lists the abbreviated months of these locales.
 macro_rules! month_names {
@@ -33,7 +33,10 @@ static MONTHS_BY_NAME: LazyLock<BTreeMap<&str, Months>> = LazyLock::new(|| {
     let mut by_name = BTreeMap::new();
     for names in NAMES_BY_LOCALE {
         for (name, month) in names.iter().zip(1..) {
-            by_name.entry(name.trim()).or_insert(Months(0)).0 |= Months::only(month).0;
+            // Some locales pad a name on the left. Any other indent is a margin.
+            for spelling in [name.trim(), name.trim_end()] {
+                by_name.entry(spelling).or_insert(Months(0)).0 |= Months::only(month).0;
+            }
         }
     }
     by_name
@@ -77,7 +80,7 @@ pub(super) fn parse(line: &[u8]) -> Option<(Months, &[u8])> {
         |text: &[u8; 7]| matches!(text, [b' ', b' ' | b'0'..=b'3', b'0'..=b'9', b' ', b'0'..=b'2', _, b':']);
     let (name, rest) = line.split_at(line.array_windows().take(MAX_NAME_BYTES).position(is_day_and_hour)?);
 
-    if let Some(months) = str::from_utf8(name).ok().and_then(|name| MONTHS_BY_NAME.get(name.trim())) {
+    if let Some(months) = str::from_utf8(name).ok().and_then(|name| MONTHS_BY_NAME.get(name.trim_end())) {
         return Some((*months, rest));
     }
     let word = name.trim_ascii_end().trim_suffix(b".");

@@ -290,10 +290,10 @@ fn operator_json_and_fluent_bit_are_decoded() {
 fn custom_prefixes_are_stripped() {
     assert_detected_and_decoded(
         LogFormat::Prefixed,
-        "gen 31 10:33:36 db1 mysqld[812]: 2017-01-31 10:33:36 139695862314752 [Note] WSREP: view(\n\
-         gen 31 10:33:36 db1 mysqld[812]: \tmember\n\
-         gen 31 10:35:02 db1 systemd[1]: mariadb.service: Start operation timed out. Terminating.\n\
-         feb  1 10:35:02 db1 kernel: Out of memory: Killed process 812 (mysqld)\n",
+        "31 gen 10:33:36 db1 mysqld[812]: 2017-01-31 10:33:36 139695862314752 [Note] WSREP: view(\n\
+         31 gen 10:33:36 db1 mysqld[812]: \tmember\n\
+         31 gen 10:35:02 db1 systemd[1]: mariadb.service: Start operation timed out. Terminating.\n\
+         01 feb 10:35:02 db1 kernel: Out of memory: Killed process 812 (mysqld)\n",
         "2017-01-31 10:33:36 139695862314752 [Note] WSREP: view(\n\tmember\n\
          systemd[1]: mariadb.service: Start operation timed out. Terminating.\n\
          kernel: Out of memory: Killed process 812 (mysqld)\n",
