@@ -12,7 +12,6 @@ mod two_pass;
 use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
-use crate::output::is_out_of_space;
 use anyhow::{Context, Result, bail};
 use clap::{Args, ValueEnum};
 use galera_rca_bundle::gather;
@@ -226,7 +225,7 @@ fn scan_log_lines(
         };
         let mut copy = tempfile::tempfile().with_context(cannot_copy)?;
         match io::copy(&mut open(path)?.reader, &mut copy) {
-            Err(error) if is_out_of_space(&error) => return Err(error).with_context(cannot_copy),
+            Err(error) if crate::output::is_out_of_space(&error) => return Err(error).with_context(cannot_copy),
             result => problem = result.err().map(|error| InputProblem::from_io(path, &error)),
         }
         copy.rewind()?;

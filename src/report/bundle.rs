@@ -26,8 +26,7 @@ use serde_json::{Value, json};
 use super::archive::{ArchiveFormat, Content, Entry};
 use super::{ensure_is_new, ensure_no_leaks, visibility_of};
 use crate::logs::{Analysis, AnalysisArgs, InputArgs};
-use crate::output::OutputFile;
-use crate::output::is_out_of_space;
+use crate::output::{OutputFile, is_out_of_space};
 use crate::progress::Progress;
 use crate::redaction::collection::{NodeFile, NodeFiles, assign_output_paths};
 

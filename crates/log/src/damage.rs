@@ -2,7 +2,8 @@
 //! a mail program or a spreadsheet does.
 //!
 //! Nothing here knows those programs. A line counts as unread if it has remains of a server's line without its prefix, if
-//! it is not text, if it is cut or the rest of a wrapped line, or if it has a message of a fixed form that cannot be parsed ([`crate::parse::trigger::FixedForm`]).
+//! it is not text, if it is cut or the rest of a wrapped line, or if it has a message of a
+//! [fixed form](crate::parse::trigger::FixedForm) that cannot be parsed.
 
 use std::sync::LazyLock;
 
@@ -23,7 +24,7 @@ const ENDING_BYTES: usize = 12;
 /// The number of bytes at the start of a message by which two messages are told apart.
 const OPENING_BYTES: usize = 20;
 
-/// A record that is no longer has no room for a word after its time, its level and its subsystem.
+/// The length of a record's time, level and subsystem. A record that is cut within it has no message left.
 const MAX_PREFIX_BYTES: usize = 40;
 
 /// The [weight](WidestRecords::weight) from which records of one length are no coincidence.
@@ -58,7 +59,7 @@ pub struct DamageDetector {
     is_in_pem: bool,
     /// The latest record that a line without an indent has continued.
     last_break: LineBreak,
-    /// How many such records before it had its length, and each another text.
+    /// The number of consecutive such records before it that had the same length but a different text.
     equal_breaks: usize,
     widest: WidestRecords,
 }
@@ -83,8 +84,8 @@ struct LineBreak {
 }
 
 impl DamageDetector {
-    /// Returns whether a line without the [shape of a record](has_shape_of_record) may have had something of the server that is
-    /// lost. `index` is its position in the block, and `previous` the line before it.
+    /// Returns whether a line without the [shape of a record](has_shape_of_record) is an altered line of the server.
+    /// `index` is its position in the block, and `previous` the line before it.
     pub fn is_unread(&mut self, index: usize, previous: &[u8], line: &[u8]) -> bool {
         // The server indents the further lines of a message with a tab. After the brace that ends a dump of its state, it
         // prints the next record without a line break.

@@ -9,7 +9,7 @@ const ISOLATION_LINES: u64 = 100;
 /// Limits how much of a line is kept.
 const MAX_TEXT_BYTES: usize = 200;
 
-/// A line that the selection of a person has cut is shorter than this. A longer one may hold a whole log.
+/// A line that was cut by copying an excerpt is shorter than this. A longer one may hold a whole log.
 const MAX_CUT_LINE_BYTES: usize = 512;
 
 /// One line that was [not understood](galera_rca_log::damage).
@@ -21,7 +21,7 @@ pub struct UnreadLine {
     pub text: Vec<u8>,
     /// The number of decoded lines before it.
     index: u64,
-    /// Whether it is as a line would be whose end is missing.
+    /// Whether it is short and has an intact prefix, like the last line of an excerpt that ends within a record.
     may_be_cut: bool,
 }
 
@@ -29,7 +29,7 @@ pub struct UnreadLine {
 #[derive(Clone, Debug, Default)]
 pub struct UnreadLines {
     pub count: u64,
-    /// The first one that another one follows closely.
+    /// The first unread line that has another one within [`ISOLATION_LINES`] after it.
     first_of_several: Option<UnreadLine>,
     last: Option<UnreadLine>,
 }

@@ -16,7 +16,7 @@ pub(crate) fn number_plan(plan: &mut Plan) {
     {
         if last.action == Action::Collect && last.subject.is_none() && last.outline != Outline::Omitted {
             last.outline = Outline::Phrase(
-                "Collect all nodes, and follow that new plan. Use the manual bootstrap of the runbook only if you cannot.",
+                "Collect all nodes, and follow that new plan. Use the manual bootstrap of the runbook only if you cannot collect.",
             );
         }
         // These recoveries only prepare the collection, and the manual bootstrap has its own.

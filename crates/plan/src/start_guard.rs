@@ -35,8 +35,8 @@ pub enum ExpectedState {
         may_be_marked_safe: bool,
         /// Whether the evidence explains a missing file or the zero UUID, which is also the mark of a lost vote.
         may_lack_state: bool,
-        /// Whether it may have tables of other engines than InnoDB. No log shows their rows.
-        may_have_other_engines: bool,
+        /// Whether it may have rows that Galera does not replicate, because of their engine or a filter. No log shows them.
+        may_have_local_rows: bool,
         /// The time after which no start may have succeeded. The file does not show a run without Galera.
         unused_since: Option<Timestamp>,
     },
@@ -57,7 +57,7 @@ impl ExpectedState {
             uuid: None,
             may_be_marked_safe: false,
             may_lack_state: false,
-            may_have_other_engines: false,
+            may_have_local_rows: false,
             unused_since: None,
         }
     }

@@ -51,6 +51,8 @@ pub(crate) struct PasteSplitter {
     /// The host in the latest prompt, which also applies to the files that its command prints.
     host: Option<String>,
     pub files: Vec<PastedFile>,
+    /// The total size of `files`.
+    kept_bytes: usize,
 }
 
 impl PasteSplitter {
@@ -82,8 +84,10 @@ impl PasteSplitter {
             matches!(classify_small_file(&part.text), Some(FileKind::StateFile | FileKind::Status))
                 || part.is_option_file()
         };
-        let kept_bytes: usize = self.files.iter().map(|file| file.text.len()).sum();
-        self.files.extend(part.filter(|part| kept_bytes < MAX_TOTAL_BYTES && is_node_file(part)));
+        if let Some(part) = part.filter(|part| self.kept_bytes < MAX_TOTAL_BYTES && is_node_file(part)) {
+            self.kept_bytes += part.text.len();
+            self.files.push(part);
+        }
     }
 
     /// Returns the node whose file follows a heading. A path such as `db2/grastate.dat` takes precedence over the host.

@@ -12,9 +12,10 @@ use galera_rca_text::node_id::NodeId;
 use crate::check::gaps::CollectionGap;
 use crate::check::live::status_observations;
 use crate::check::node_files::{HostEnv, NodeFiles};
+use crate::check::setting_differences::{self, Difference};
 use crate::check::stall::sample::NodeSample;
 use crate::check::status::attribution::StatusByNode;
-use crate::check::{NodeConfig, durability, setting_differences};
+use crate::check::{NodeConfig, durability};
 use crate::matching::rule_match::RuleMatch;
 use crate::write::summary::summarize_cluster;
 
@@ -23,6 +24,8 @@ pub struct NodeEvidence<'a> {
     pub(crate) files: &'a NodeFiles,
     pub(crate) host_env: &'a dyn HostEnv,
     pub(crate) configurations: Vec<NodeConfig>,
+    /// The settings that differ between the nodes, or are harmful on all of them.
+    pub(crate) differences: Vec<Difference>,
     pub(crate) statuses: StatusByNode,
     pub(crate) samples: Vec<NodeSample>,
     /// The live evidence for the model. Status snapshots come last, because `collect` takes them last.
@@ -48,15 +51,14 @@ impl<'a> NodeEvidence<'a> {
         }
         observations.extend(configurations.iter().flat_map(membership_observations));
         let catalogs = files.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog));
-        for node in
-            setting_differences::nodes_with_row_filter(&setting_differences::of_nodes(&configurations, catalogs))
-        {
+        let differences = setting_differences::compare(&setting_differences::of_nodes(&configurations, catalogs));
+        for node in setting_differences::nodes_with_row_filter(&differences) {
             observations.push(LiveObservation { node, fact: LiveFact::RowFilter, citation: None });
         }
         observations.extend(durability::observations(files, &configurations, &statuses.snapshots));
         observations.extend(status_observations(&statuses.snapshots));
 
-        Self { files, host_env, configurations, statuses, samples, observations }
+        Self { files, host_env, configurations, differences, statuses, samples, observations }
     }
 
     /// Marks `node` as about to be restarted.

@@ -81,7 +81,7 @@ impl<'a> NodeChecks<'a> {
         let nodes = self.nodes;
         let catalogs = nodes.files.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog));
         let settings = setting_differences::of_nodes(&nodes.configurations, catalogs);
-        let mut differences = setting_differences::compare(&settings);
+        let mut differences = nodes.differences.clone();
 
         let sources = inconsistency::Sources { model, nodes: &settings, platforms: self.platforms.clone() };
         inconsistency::trace(&mut findings, &mut differences, &sources);

@@ -71,10 +71,10 @@ pub(crate) fn compare(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
 }
 
 /// Returns the names of the nodes that keep the rows of some databases out of their write-sets.
-pub(crate) fn nodes_with_row_filter(nodes: &[NodeSettings<'_>]) -> Vec<String> {
-    let is_filter = |difference: &Difference| difference.effect().is_some_and(SettingEffect::keeps_rows_local);
-    let values = compare(nodes).into_iter().filter(is_filter).flat_map(|difference| difference.values);
-    values.filter(|value| !value.key.is_empty()).map(|value| value.node).collect()
+pub(crate) fn nodes_with_row_filter(differences: &[Difference]) -> Vec<String> {
+    let is_filter = |difference: &&Difference| difference.effect().is_some_and(SettingEffect::keeps_rows_local);
+    let values = differences.iter().filter(is_filter).flat_map(|difference| &difference.values);
+    values.filter(|value| !value.key.is_empty()).map(|value| value.node.clone()).collect()
 }
 
 /// Works like [`compare`], but includes the settings that cannot make the data differ, such as limits and the SST method.

@@ -2,7 +2,7 @@
 //! timestamp.
 //!
 //! People, consoles and scripts add all kinds of prefixes, such as `> `, `p9div `, `Sat, Jan 28 2023 3:55:27 am | ` or
-//! `gen 31 10:33:36 db1 mysqld[1]: `, but the shape is the same on all lines of a file. The tools stern and kail put
+//! `31 gen 10:33:36 db1 mysqld[1]: `, but the shape is the same on all lines of a file. The tools stern and kail put
 //! the pod name there: `db-0 mariadb `, `shop/db-0[mariadb]: `.
 
 use std::borrow::Cow;

@@ -109,13 +109,12 @@ pub(super) enum DataState {
 fn expected_state(node: &Node) -> ExpectedState {
     // The provider resets the file when it requests a transfer.
     let has_requested_transfer = node.last_transfer != LastTransfer::Complete || node.runs.has_interrupted_sst_script;
-    let may_lack_state = node.expects_sst() || (has_requested_transfer && !node.condition.is_member());
     ExpectedState::Member {
         uuid: node.state_uuid.clone(),
         may_be_marked_safe: node.is_marked_safe || node.last_service == LastService::LastMember,
-        may_lack_state,
+        may_lack_state: node.expects_sst() || (has_requested_transfer && !node.condition.is_member()),
         // A member that is restarted at once joins by IST, and an interrupted SST has left files of the donor.
-        may_have_other_engines: !node.are_engines_known
+        may_have_local_rows: !node.are_engines_known
             && !node.condition.is_member()
             && !node.runs.has_interrupted_sst_script,
         unused_since: node.evidence_end,

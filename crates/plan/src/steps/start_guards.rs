@@ -239,8 +239,7 @@ impl ExpectedState {
     /// the server has not run since.
     pub(crate) fn tests(&self, shell: &Shell) -> Option<Vec<Command>> {
         let run = |operation, arguments: &str| shell.commands_with(operation, arguments, CommandValues::new()).pop();
-        let Self::Member { uuid, may_be_marked_safe, may_lack_state, may_have_other_engines, unused_since } = self
-        else {
+        let Self::Member { uuid, may_be_marked_safe, may_lack_state, may_have_local_rows, unused_since } = self else {
             return Some(vec![run(Operation::TestStateFile, r#"test ! -s "$0""#)?]);
         };
 
@@ -258,7 +257,7 @@ impl ExpectedState {
         if lines.is_empty() {
             return None;
         }
-        if *may_have_other_engines {
+        if *may_have_local_rows {
             let mut of_tables = shell.lines(Operation::RequireReplicatedTables, "", CommandValues::new());
             // One lookup of the data directory serves both tests.
             of_tables.retain(|line| !lines.contains(line));

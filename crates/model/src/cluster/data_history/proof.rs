@@ -66,21 +66,22 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns whether the node has imported a tablespace since its last SST, and no peer is known to have imported it too.
     fn has_own_import(&self, node: &NodeHistory<'_>) -> bool {
-        let imports = |node: &NodeHistory<'_>| {
-            let Some((id, log)) = node.log.zip(self.log_of(node)) else { return Vec::new() };
-            let mut kept = Vec::new();
-            for timed in log.event_log.local_changes.iter() {
-                let line = Moment::new(self.logs(), id, timed.position());
-                if matches!(timed.event, Event::TablespaceImported { .. })
-                    && !node.ssts.iter().any(|sst| line.is_above(*sst))
-                {
-                    kept.push(timed.event.clone());
-                }
-            }
-            kept
-        };
         let peers = || self.data_nodes_of(node.cluster).filter(|peer| peer.name != node.name);
-        imports(node).iter().any(|import| !peers().any(|peer| imports(peer).contains(import)))
+        self.imported_tables(node).iter().any(|table| !peers().any(|peer| self.imported_tables(peer).contains(table)))
+    }
+
+    /// Returns the tables whose tablespaces the node has imported since its last SST.
+    fn imported_tables(&self, node: &NodeHistory<'_>) -> Vec<&str> {
+        let Some((id, log)) = node.log.zip(self.log_of(node)) else { return Vec::new() };
+        let mut tables = Vec::new();
+        for timed in log.event_log.local_changes.iter() {
+            let Event::TablespaceImported { table } = &timed.event else { continue };
+            let line = Moment::new(self.logs(), id, timed.position());
+            if !node.ssts.iter().any(|sst| line.is_above(*sst)) {
+                tables.push(table.as_str());
+            }
+        }
+        tables
     }
 
     /// Returns the time on the node's own clock at which its evidence ends, for a node that is out of service.
