@@ -35,7 +35,7 @@ impl LeftOutInput {
         let other = other.as_deref().unwrap_or("the other inputs");
         match reason {
             LeftOutReason::OwnReport => format!("{name} is a report of galera-rca."),
-            LeftOutReason::OtherProgram => format!("{name} is the log of another program."),
+            LeftOutReason::OtherProgram => format!("{name} has no message of a database server."),
             LeftOutReason::Copy => format!("{name} only repeats {other}."),
             LeftOutReason::Earlier => {
                 format!("{name} is earlier than {other}, so it does not show the present state of its nodes.")

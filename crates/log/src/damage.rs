@@ -47,7 +47,8 @@ pub fn has_shape_of_record(line: &[u8]) -> bool {
     const MAX_BYTES_BEFORE_LEVEL: usize = 36;
     let Some((time, rest)) = line.split_first_chunk::<19>() else { return false };
     let has_time = matches!((time[0], time[4], time[10], time[13]), (b'0'..=b'9', b'-', b' ' | b'T', b':'));
-    has_time && time[11].is_ascii() && rest.array_windows().take(MAX_BYTES_BEFORE_LEVEL).any(|pair| pair == b" [")
+    let mut levels = rest.array_windows().take(MAX_BYTES_BEFORE_LEVEL).filter(|[a, b, _, _]| [*a, *b] == *b" [");
+    has_time && time[11].is_ascii() && levels.next().is_some_and(|start| !matches!(start, b" [NO" | b" [no"))
 }
 
 /// Examines the lines of a block in their order.
@@ -104,8 +105,10 @@ impl DamageDetector {
         let is_quoted = line.starts_with(b" ") || line.starts_with(b"\t");
         let has_remains = || REMAINS.is_match(line) && !(is_quoted && has_shape_of_record(line.trim_ascii_start()));
         let may_be_rest = !line.starts_with(b"\t") && has_shape_of_record(previous);
-        parse_line_prefix(line).is_none()
-            && ((may_be_rest && self.is_wrapped_after(previous)) || is_not_text(line) || has_remains())
+        if parse_line_prefix(line).is_some() {
+            return has_changed_case(line);
+        }
+        (may_be_rest && self.is_wrapped_after(previous)) || is_not_text(line) || has_remains()
     }
 
     /// Returns whether many different records end in the column of this one, and none beyond it, as on the screen of a pager.
@@ -158,6 +161,11 @@ impl WidestRecords {
     }
 }
 
+/// Returns whether a record of the provider is in capital or small letters only, so that no message is recognized.
+fn has_changed_case(record: &[u8]) -> bool {
+    [b"[NOTE] WSREP:", b"[note] wsrep:"].iter().any(|start| memchr::memmem::find(record, *start).is_some())
+}
+
 /// Returns whether a line has nothing but the digits and letters of Base64 or hexadecimal data.
 fn may_be_encoded(line: &[u8]) -> bool {
     line.len() >= MIN_ENCODED_BYTES
@@ -194,6 +202,7 @@ mod tests {
             b"2026-11-24%2019%3A26%3A44%200%20%5BERROR%5D%20Aborting",
             b"2026-11-24 19:26:44 0 \\[ERROR\\] Aborting",
             b"2026-11-24\xa0 7:26:44 0 [Note] WSREP: gcomm: connected",
+            b"2026-11-24 19:26:44 0 [note] wsrep: shifting synced -> open (to: 19)",
             b"ting SYNCED -> OPEN (TO: 19)",
             b"\xa0\xa0\xa0 version\xa0 = 6,",
             b"2\x000\x002\x006\x00",

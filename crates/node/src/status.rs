@@ -120,7 +120,7 @@ fn parse_text_output(text: &str) -> Vec<NamedVariable> {
     let mut pairs = Vec::new();
     // Vertical output prints the name and the value on separate lines.
     let mut pending_name = None;
-    for (number, line) in (1..).zip(text.lines()) {
+    for (number, line) in (1..).zip(text.lines().flat_map(|line| line.split('\r'))) {
         let pair = match parse_vertical_field(line) {
             Some(VerticalField::Name(name)) => {
                 pending_name = Some(name);
@@ -296,6 +296,7 @@ mod tests {
         let forms = [
             "+---------------+-------+\n| Variable_name | Value |\n+---+---+\n| wsrep_ready | ON |\n| wsrep_cluster_size | 3 |\n+---+",
             "Variable_name\tValue\nwsrep_ready\tON\nwsrep_cluster_size\t3\n",
+            "Variable_name\tValue\rwsrep_ready\tON\rwsrep_cluster_size\t3\r",
             "*** 1. row ***\nVariable_name: wsrep_ready\n        Value: ON\n*** 2. row ***\nVariable_name: wsrep_cluster_size\n        Value: 3\n",
             "*** 1. row ***\nVARIABLE_NAME: WSREP_READY\nVARIABLE_VALUE: ON\n*** 2. row ***\nVARIABLE_NAME: WSREP_CLUSTER_SIZE\nVARIABLE_VALUE: 3\n",
             r#"[{"Variable_name": "wsrep_ready", "Value": "ON"}, {"Variable_name": "wsrep_cluster_size", "Value": 3}]"#,

@@ -19,7 +19,7 @@ use crate::support::{Sandbox, assert_phrases, read_sample};
 type Alteration = fn(&str, usize) -> Vec<u8>;
 
 /// Ways in which programs wrap, cut, prefix, escape and encode lines.
-const ALTERATIONS: [(&str, Alteration); 21] = [
+const ALTERATIONS: [(&str, Alteration); 23] = [
     ("hard wrap", |line, width| rows(line, width, "")),
     ("soft line breaks", |line, width| rows(line, width, "=")),
     ("frame", |line, width| rows(&format!("{line:width$}"), width, "\u{2502}")),
@@ -40,6 +40,8 @@ const ALTERATIONS: [(&str, Alteration); 21] = [
     ("escaped newlines", |line, _| format!("{line}\\n").into()),
     ("escaped brackets", |line, _| format!("{}\n", line.replace('[', "\\[").replace(']', "\\]")).into()),
     ("color without escape", |line, _| format!("{}\n", line.replace("WSREP", "[01;31m[KWSREP[m[K")).into()),
+    ("capital letters", |line, _| format!("{}\n", line.to_uppercase()).into()),
+    ("small letters", |line, _| format!("{}\n", line.to_lowercase()).into()),
     ("carriage returns", |line, _| format!("{line}\r").into()),
     ("percent encoding", |line, _| encoded(line, |byte| !byte.is_ascii_alphanumeric(), "%")),
     ("hexadecimal", |line, _| encoded(line, |_| true, "")),

@@ -77,13 +77,13 @@ impl<'a> Simulation<'a> {
         let is_refusal_certain = node.is_collected && (!node.has_own_history || has_collected_member);
         let is_check_useful = Steps::new(self.state).shell(&node.id).can_run_own_check() && !is_refusal_certain;
         let is_compared = self.has_bootstrapped && (node.has_own_history || joiner.doubts.is_position_known());
+        // Positions that a person has compared do not show a fork among the nodes without a log.
+        let is_history_known = is_compared && self.state.only_log.is_none();
 
         // No position shows a run without Galera, so after a comparison the check still adds the node's log.
-        if node.is_data_proven || (is_compared && (node.has_own_history || !is_check_useful)) {
+        if node.is_data_proven || (is_compared && node.has_own_history) || (is_history_known && !is_check_useful) {
             StartGuard::StateFile(expected_state(node))
         } else if is_check_useful {
-            // Positions that a person has compared do not show a fork among the nodes without a log.
-            let is_history_known = is_compared && self.state.only_log.is_none();
             let peers = self.state.nodes.iter().filter(|peer| is_history_known && peer.id != node.id);
             let without = peers.map(|peer| &peer.id).chain(&self.state.choices.without);
             StartGuard::OwnCheck {

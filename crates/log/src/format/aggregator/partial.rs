@@ -51,10 +51,9 @@ impl RowBuilder {
         let (path, marks) = (self.fields.path(field), &mut self.marks);
         match (path.as_str(), value) {
             ("_shards.failed", "0") => {}
-            ("_shards.failed", _) if value.parse::<u32>().is_err() => {}
             ("_shards.failed", _)
             | ("timed_out", "true")
-            | ("status", "Scheduled" | "Running" | "Failed" | "Cancelled" | "Timeout") => {
+            | ("status", "Scheduled" | "Running" | "Failed" | "Cancelled" | "Timeout" | "Unknown") => {
                 marks.failure.get_or_insert_with(|| format!("{path} is {value}"));
             }
             ("nextToken" | "NextToken", _) if !value.is_empty() => {
