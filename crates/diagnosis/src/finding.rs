@@ -7,13 +7,15 @@ use chrono::NaiveDateTime;
 use galera_rca_document::check::CheckSpec;
 use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Effect, Evidence, FoldedSymptom, Resolution, Source};
+use galera_rca_document::{Effect, Evidence, FoldedSymptom, Resolution, Source};
 use galera_rca_log::parse::errno::Errno;
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_plan::fault::DataDifference;
 use galera_rca_readiness::{Obstacle, Requirement};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tag::Tag;
+
+use crate::write::description::Description;
 
 /// One problem that one source has found.
 pub(crate) struct Finding<'a> {
@@ -34,7 +36,7 @@ pub(crate) struct Finding<'a> {
 /// Writes the sentences and commands of a finding.
 pub(crate) trait FindingText {
     /// Fills the text of the rule with `observed` and with the values that the source has captured.
-    fn write(&self, observed: ObservedFault) -> Diagnosis;
+    fn describe(&self, observed: &ObservedFault) -> Description;
 
     /// Returns the checks and alternatives that name a condition. Only log rules have such.
     fn conditions(&self) -> RuleConditions {
@@ -53,7 +55,7 @@ pub(crate) struct RuleConditions {
     pub has_no_usual_cause: bool,
 }
 
-/// The data observed for one finding. Most fields are copied to the fields of the same name in [`Diagnosis`]. Evidence
+/// The data observed for one finding. Most fields are copied to the fields of the same name in its diagnosis. Evidence
 /// lines are escaped.
 #[derive(Default)]
 pub(crate) struct ObservedFault {
@@ -148,7 +150,19 @@ pub(crate) struct Scope<'a> {
     pub prevents_start: bool,
 }
 
+impl ObservedFault {
+    /// Returns the nodes at fault or, if they are unknown, the nodes that observed the fault.
+    pub(crate) fn nodes(&self) -> NodeList {
+        self.node.clone().unwrap_or_else(|| self.observed_by.iter().collect())
+    }
+}
+
 impl Finding<'_> {
+    /// Returns what its source says about it.
+    pub(crate) fn describe(&self) -> Description {
+        self.text.describe(&self.observed)
+    }
+
     /// Iterates over the nodes at fault or, if they are unknown, the nodes that observed the fault.
     pub(crate) fn nodes(&self) -> impl Iterator<Item = &NodeId> {
         let observers = self.observed.observed_by.iter().filter(|_| self.observed.node.is_none());

@@ -2,6 +2,7 @@
 
 use chrono::NaiveDateTime;
 use galera_rca_document::InputSummary;
+use galera_rca_document::left_out::LeftOutInput;
 use galera_rca_rules::schema::Severity;
 use galera_rca_text::node_id::NodeId;
 
@@ -21,6 +22,13 @@ pub struct AnalysisOptions {
     pub incident: Option<usize>,
     /// What `galera-rca verify` has gathered, if that is the command.
     pub verification: Option<Verification>,
+}
+
+impl AnalysisOptions {
+    /// Returns whether the faults of `rule` are discarded.
+    pub(crate) fn ignores(&self, rule: &str) -> bool {
+        self.ignored_rules.iter().any(|ignored| ignored == rule)
+    }
 }
 
 /// What reading the inputs has shown about their completeness.
@@ -58,6 +66,10 @@ pub struct AnalysisInputs<'a> {
     pub read: ReadSummary,
     /// The inputs that no other step describes, and the problems of any input. Entries are merged by name.
     pub other_inputs: Vec<InputSummary>,
+    /// The inputs that are copies, outdated or unrelated.
+    pub left_out: &'a [LeftOutInput],
+    /// Whether the option files are collected copies. They get no patch, because they may lack comments and passwords.
+    pub has_collected_files: bool,
     /// The option files from which commands take the values that the logs lack.
     pub configurations: &'a [NodeConfig],
     pub options: &'a AnalysisOptions,
@@ -69,7 +81,8 @@ pub struct AnalysisInputs<'a> {
 impl<'a> AnalysisInputs<'a> {
     /// Returns the inputs of a full analysis in which everything could be read.
     pub(crate) fn new(nodes: &'a NodeEvidence<'a>, options: &'a AnalysisOptions) -> Self {
-        let (read, other_inputs, detail) = Default::default();
-        Self { nodes, read, other_inputs, configurations: &nodes.configurations, options, keep: None, detail }
+        let (read, other_inputs, left_out, has_collected_files, keep, detail) = Default::default();
+        let configurations = &nodes.configurations;
+        Self { nodes, read, other_inputs, left_out, has_collected_files, configurations, options, keep, detail }
     }
 }

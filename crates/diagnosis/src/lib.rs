@@ -3,9 +3,10 @@
 //!
 //! - [`matching`] evaluates the rules against the logs (stage 6).
 //! - [`check`] examines option files, certificates, status snapshots and catalogs (stage 7).
-//! - `diagnose` decides which faults are failures, and ranks them (stage 8). `group` has its passes that combine
-//!   findings, and [`mod@write`] has its sentences and commands.
-//! - `planning` hands the open faults to the planner (stage 9).
+//! - `diagnose` settles and ranks the faults, and `answer` says what they mean (stage 8). `group` has the passes that
+//!   combine findings.
+//! - `planning` hands the faults of the answer to the planner (stage 9).
+//! - [`mod@write`] has the sentences and commands, and writes the document.
 //!
 //! [`verify`] plans the confirming commands of a diagnosis, and [`follow`] turns successive documents into alerts.
 //! [`restart`] decides whether a node can be restarted.
@@ -23,6 +24,7 @@
 //! assert_eq!(document.verdict, Verdict::Unknown);
 //! ```
 
+mod answer;
 pub mod check;
 mod diagnose;
 mod finding;
@@ -33,5 +35,8 @@ pub mod matching;
 pub mod pipeline;
 mod planning;
 pub mod restart;
+mod situation;
 pub mod verify;
 pub mod write;
+
+pub use answer::headline::choose as choose_headline;

@@ -1,145 +1,139 @@
-//! Places the open faults on the nodes of the cluster, runs the planner, and writes its plan and FIX into the document.
+//! Stage 9: places the faults of the answer on the nodes of the cluster, runs the planner, and selects FIX and CHECK.
 
-use std::collections::BTreeMap;
-
+use galera_rca_document::assessment::Assessment;
 use galera_rca_document::headline::CheckRef;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::recovery::RecoverySummary;
-use galera_rca_document::{CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Source};
+use galera_rca_document::{CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Source};
+use galera_rca_plan::bootstrap::BootstrapAdvice;
 use galera_rca_plan::bootstrap::answer::objection_of_plan;
 use galera_rca_plan::fault::{Check, OpenFault, Requirement};
 use galera_rca_plan::state::Node;
-use galera_rca_plan::{Action, ClusterState, FixOutline, Repairs, plan, success_check};
+use galera_rca_plan::{ClusterState, FixOutline, Plan, Repairs, SuccessCheck, plan, success_check};
 use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, RunOn, Severity};
-use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_rules::tag::Tag;
-use galera_rca_text::node_id::NodeId;
 
-use crate::diagnose::OpenFaults;
-use crate::diagnose::data_report::{account_for_damaged_files, account_for_saved_rows};
-use crate::group::causes::add_causes;
+use crate::answer::repairs::{faults_to_repair, open_fault};
+use crate::answer::{Answer, Facts};
 
 /// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
 const MAX_DIAGNOSES_WITH_FIX: usize = 20;
 
-/// Plans the repair of the `open` faults in the `observed` cluster, and adds the result and the list of causes to a
-/// document that has its diagnoses and headline.
-pub(crate) fn add_plan(document: &mut Document, mut open: OpenFaults, observed: &ClusterState) {
-    let nodes_kept_out = std::mem::take(&mut open.nodes_kept_out);
-    add_repairs(document, open, observed);
-    add_causes(document);
-    qualify_forecasts(document, &nodes_kept_out);
+/// What the plan depends on besides the faults. The caller has the state files and the user's choices for it.
+#[derive(Debug, Default)]
+pub struct PlanInputs {
+    /// The state from which the plan starts, or `None` if no plan is wanted.
+    pub state: Option<ClusterState>,
+    /// The node that the state files select for a bootstrap, or why they select none.
+    pub bootstrap: Option<BootstrapAdvice>,
+    /// Whether each diagnosis needs a FIX of its own, as in `follow`, which reports each incident by itself.
+    pub needs_each_fix: bool,
 }
 
-/// Withdraws the good forecast of each node that one of the causes keeps out, although its files do not show that.
-fn qualify_forecasts(document: &mut Document, nodes_kept_out: &BTreeMap<usize, Vec<NodeId>>) {
-    let ranks = document.causes.iter().flat_map(|cause| cause.diagnosis.iter().chain(&cause.further_diagnoses));
+/// What to do about the answer. The fields are described at those of [`galera_rca_document::Document`].
+#[derive(Default)]
+pub(crate) struct Recovery {
+    pub plan: Option<Plan>,
+    pub repairs: Repairs,
+    pub fix: Option<FixOutline>,
+    pub summary: RecoverySummary,
+    pub bootstrap: Option<BootstrapAdvice>,
+    /// The read-only command to run first.
+    pub next_check: Option<CheckRef>,
+    pub success_check: Option<SuccessCheck>,
+}
 
-    for forecast in document.startup.iter_mut().filter(|forecast| forecast.outcome == StartupOutcome::Joins) {
-        // A node for which the plan only waits is joining, whatever has kept it out before.
-        let mut own_steps =
-            document.plan.iter().flat_map(|plan| &plan.steps).filter(|step| step.nodes.contains(&forecast.node));
-        if own_steps.clone().any(|step| step.action == Action::Wait) && !own_steps.any(|step| step.action.is_change()) {
-            continue;
+impl Recovery {
+    /// Plans the repair of the faults in `answer`.
+    pub(crate) fn plan(answer: &Answer<'_>, PlanInputs { state, bootstrap, needs_each_fix }: PlanInputs) -> Self {
+        let (facts, next_check) = (&answer.facts, answer.headline.next_check.clone());
+        let Some(observed) = &state else { return Self { bootstrap, next_check, ..Self::default() } };
+        if facts.assessment().describes_past() {
+            return Self { fix: answer.first().map(prevention_fix), bootstrap, next_check, ..Self::default() };
         }
 
-        let keeps_out = |rank: &&usize| nodes_kept_out.get(rank).is_some_and(|nodes| nodes.contains(&forecast.node));
-        let Some(cause) = ranks.clone().find(keeps_out).and_then(|rank| document.diagnoses.get(rank - 1)) else {
-            continue;
+        let place = |fault: OpenFault| {
+            let checks = facts.diagnoses[fault.rank - 1].verify.iter().filter_map(|check| to_check(check, observed));
+            OpenFault { checks: checks.collect(), ..fault.placed(observed) }
+        };
+        let repairs = Repairs {
+            obstacles: facts.obstacles.clone(),
+            unsafe_to_restart: facts.situation.tls.iter().flat_map(|table| table.unsafe_to_restart.clone()).collect(),
+            inspections: answer.leads.inspections.clone(),
+            ..Repairs::new(observed, faults_to_repair(facts).into_iter().map(place).collect())
         };
 
-        let (node, rule) = (&forecast.node, &cause.rule);
-        forecast.summary =
-            format!("{node} may not join: its files show no obstacle, but the logs show a fault ({rule})");
-        (forecast.outcome, forecast.rule) = (StartupOutcome::MayNotJoin, Some(rule.clone()));
-    }
-}
-
-fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterState) {
-    if document.describes_past() {
-        document.fix = document.headline_diagnosis().map(prevention_fix);
-        return;
-    }
-
-    let OpenFaults { all, planned, unlisted, obstacles, unsafe_to_restart, inspections, .. } = open;
-    let mut faults = Vec::new();
-    for fault in planned {
-        let diagnosis = document.diagnoses.iter().chain(&unlisted).nth(fault.rank - 1);
-        faults.push(place_fault(fault, diagnosis, observed));
-    }
-    let repairs = Repairs { obstacles, unsafe_to_restart, inspections, ..Repairs::new(observed, faults) };
-
-    let mut plan = plan(observed, &repairs);
-    if let Some(plan) = &mut plan {
         // The failures that `--min-severity` hides are ranked after the last diagnosis.
-        plan.diagnosis.take_if(|rank| *rank > document.diagnoses.len());
-    }
+        let plan = plan(observed, &repairs)
+            .map(|plan| Plan { diagnosis: plan.diagnosis.filter(|rank| *rank <= facts.listed), ..plan });
+        let (next_check, success_check) = match answer.first().filter(|first| first.effect.is_some()) {
+            Some(failure) => choose_check(failure, next_check.as_ref(), &repairs, bootstrap.is_some()),
+            None => (next_check, None),
+        };
 
-    if let Some(advice) = &mut document.bootstrap
-        && let Some(node) = &advice.node
-        && let Some(refusal) = objection_of_plan(node, plan.as_ref(), &repairs.damaged_nodes())
-    {
-        advice.node = None;
-        advice.reasons = vec![refusal.doubt];
-    }
-    account_for_damaged_files(document, &repairs.state);
+        let outline = plan.as_ref().and_then(FixOutline::of_plan);
+        let selector = FixSelector { facts, outline, repairs: &repairs, observed };
+        let with_own_fix =
+            facts.assessment().diagnoses.iter().take(if needs_each_fix { MAX_DIAGNOSES_WITH_FIX } else { 0 });
+        let fix_by_rank = with_own_fix.filter_map(|own| Some((own.rank, selector.of_diagnosis(own)?))).collect();
 
-    let outline = plan.as_ref().and_then(FixOutline::of_plan);
-    for diagnosis in document.diagnoses.iter_mut().take(MAX_DIAGNOSES_WITH_FIX) {
-        diagnosis.fix = fix_for(diagnosis, outline.as_ref(), &repairs, &all, observed);
-    }
-    document.fix = match document.headline_diagnosis() {
-        Some(headline) if needs_starts(document, headline) => {
-            outline.or_else(|| headline.fix.clone().filter(|_| !headline.is_resolved()))
+        Self {
+            fix: selector.of_headline(answer.first()),
+            summary: RecoverySummary { fix_by_rank, ..summarize(&repairs, plan.is_some()) },
+            bootstrap: bootstrap.map(|advice| unless_plan_objects(advice, plan.as_ref(), &repairs)),
+            next_check,
+            success_check,
+            plan,
+            repairs,
         }
-        Some(headline) => headline.fix.clone(),
-        None => outline,
-    };
-    account_for_saved_rows(document);
-
-    choose_check(document, &repairs);
-    document.recovery = summarize(&repairs, plan.is_some());
-    document.plan = plan;
-    document.repairs = repairs;
+    }
 }
 
-/// Places a fault on the `observed` cluster, and gives it the checks and the title of its diagnosis.
-fn place_fault(fault: OpenFault, diagnosis: Option<&Diagnosis>, observed: &ClusterState) -> OpenFault {
-    // Only the diagnosis knows which of its checks the inputs have answered.
-    let checks = diagnosis.into_iter().flat_map(|diagnosis| &diagnosis.verify);
-    let checks = checks.filter_map(|check| to_check(check, observed)).collect();
-
-    // The chain of the incident may have given it a more exact title.
-    let title = diagnosis.map_or(&fault.title, |diagnosis| &diagnosis.title).clone();
-    OpenFault { checks, title, ..fault.placed(observed) }
+/// Returns `advice`, or the reason for which the plan does not bootstrap its node.
+fn unless_plan_objects(advice: BootstrapAdvice, plan: Option<&Plan>, repairs: &Repairs) -> BootstrapAdvice {
+    match advice.node.as_ref().and_then(|node| objection_of_plan(node, plan, &repairs.damaged_nodes())) {
+        Some(refusal) => BootstrapAdvice { node: None, reasons: vec![refusal.doubt] },
+        None => advice,
+    }
 }
 
-/// Returns the FIX of one diagnosis. `outline` is that of the plan, if there is one.
-fn fix_for(
-    diagnosis: &Diagnosis,
-    outline: Option<&FixOutline>,
-    repairs: &Repairs,
-    open_faults: &[OpenFault],
-    observed: &ClusterState,
-) -> Option<FixOutline> {
-    if diagnosis.is_resolved() {
-        return Some(prevention_fix(diagnosis));
+/// Selects FIX from a plan.
+struct FixSelector<'a> {
+    facts: &'a Facts<'a>,
+    /// The outline of the plan, if there is one.
+    outline: Option<FixOutline>,
+    repairs: &'a Repairs,
+    observed: &'a ClusterState,
+}
+
+impl FixSelector<'_> {
+    /// Returns the FIX of a headline whose diagnosis is `first`.
+    fn of_headline(&self, first: Option<&Diagnosis>) -> Option<FixOutline> {
+        match first {
+            Some(first) if !needs_starts(&self.facts.assessment(), first) => self.of_diagnosis(first),
+            Some(first) if self.outline.is_none() && !first.is_resolved() => self.of_diagnosis(first),
+            _ => self.outline.clone(),
+        }
     }
 
-    // A warning has no part in a plan that repairs something else.
-    let is_planned =
-        diagnosis.severity >= Severity::Error || repairs.faults.iter().any(|fault| fault.rank == diagnosis.rank);
-    if is_planned && outline.is_some() {
-        return outline.cloned();
-    }
+    fn of_diagnosis(&self, diagnosis: &Diagnosis) -> Option<FixOutline> {
+        if diagnosis.is_resolved() {
+            return Some(prevention_fix(diagnosis));
+        }
 
-    if diagnosis.source == Source::Model {
-        let remedy = diagnosis.remedy.first()?;
-        return Some(FixOutline::advice(remedy.with_warning(), remedy.risk, Vec::new()));
-    }
+        // A warning has no part in a plan that repairs something else.
+        let is_repaired = self.repairs.faults.iter().any(|fault| fault.rank == diagnosis.rank);
+        if self.outline.is_some() && (diagnosis.severity >= Severity::Error || is_repaired) {
+            return self.outline.clone();
+        }
 
-    let fault = open_faults.iter().find(|fault| fault.rank == diagnosis.rank)?;
-    FixOutline::of_fault(&repairs.state, &fault.clone().placed(observed))
+        if diagnosis.source == Source::Model {
+            let remedy = diagnosis.remedy.first()?;
+            return Some(FixOutline::advice(remedy.with_warning(), remedy.risk, Vec::new()));
+        }
+        let fault = open_fault(self.facts.fault_of(diagnosis), diagnosis);
+        FixOutline::of_fault(&self.repairs.state, &fault.placed(self.observed))
+    }
 }
 
 /// Returns the conclusions from `repairs` that reports show.
@@ -156,55 +150,54 @@ fn summarize(repairs: &Repairs, has_plan: bool) -> RecoverySummary {
         last_member: repairs.state.last_member.clone(),
         in_bootstrap_loop: nodes.iter().find(|node| node.is_in_bootstrap_loop).map(|node| node.id.clone()),
         emptied_by_sst: emptied.map(|node| node.id.clone()).collect(),
+        ..RecoverySummary::default()
     }
 }
 
 /// Returns whether FIX must bring the members back that are out of service, instead of giving the advice of a warning or
 /// of a fault that is over.
-fn needs_starts(document: &Document, headline: &Diagnosis) -> bool {
+fn needs_starts(state: &Assessment<'_>, headline: &Diagnosis) -> bool {
     // An open warning about a start or a shutdown in progress has the advice that fits it.
     let needs_steps = |member: &&NodeStatus| headline.is_resolved() || !member.is_in_transition();
-    headline.effect.is_none() && document.members_out_of_service().iter().any(needs_steps)
+    headline.effect.is_none() && state.members_out_of_service().iter().any(needs_steps)
 }
 
-/// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. On a
-/// collected node, its result must also be able to change FIX. If there is no such check and only logs were given, the
-/// document gets the command that will show that the fix has worked.
-fn choose_check(document: &mut Document, repairs: &Repairs) {
+/// Returns the check of an open failure, from the `proposed` one on, that works in the present state and asks for nothing in
+/// the input. On a collected node, its result must also be able to change FIX. If there is no such check and only logs were
+/// given, returns the command that will show that the fix has worked.
+fn choose_check(
+    diagnosis: &Diagnosis,
+    proposed: Option<&CheckRef>,
+    repairs: &Repairs,
+    has_state_files: bool,
+) -> (Option<CheckRef>, Option<SuccessCheck>) {
     let state = &repairs.state;
-    let Some(diagnosis) = document.headline_diagnosis().filter(|diagnosis| diagnosis.effect.is_some()) else { return };
     let fault = repairs.faults.iter().find(|fault| fault.rank == diagnosis.rank);
 
     let is_confirmed =
         |check: &DiagnosisCheck| check.answer.as_ref().is_some_and(|answer| answer.result == CheckResult::Confirmed);
     let mut is_cause_confirmed = diagnosis.verify.iter().any(is_confirmed);
-    let mut chosen = None;
-    for (index, check) in candidate_checks(document, diagnosis) {
+    for (index, check) in candidate_checks(diagnosis, proposed) {
         let placed = place_check(check, state);
         let is_target = |node: &&Node| placed.nodes.is_empty() || placed.nodes.contains(&node.id);
         let nodes = Vec::from_iter(state.nodes.iter().filter(is_target));
 
-        if is_subject_collected(check, &nodes, document) {
+        if is_subject_collected(check, &nodes, has_state_files) {
             is_cause_confirmed = true;
         } else if is_worth_running(&placed, &nodes, fault, state) {
-            chosen = Some(CheckRef::Diagnosis { index });
-            break;
+            return (Some(CheckRef::Diagnosis { index }), None);
         }
     }
-    is_cause_confirmed &= !diagnosis.is_symptom();
 
     let at_fault = Vec::from_iter(diagnosis.nodes().cloned());
-    let has_only_logs = state.nodes.iter().all(|node| !node.is_collected);
-    let needs_success_check = chosen.is_none() && diagnosis.verified.is_none() && has_only_logs;
-
-    document.success_check = success_check(state, &at_fault, is_cause_confirmed).filter(|_| needs_success_check);
-    document.headline.next_check = chosen;
+    let is_needed = diagnosis.verified.is_none() && state.nodes.iter().all(|node| !node.is_collected);
+    (None, success_check(state, &at_fault, is_cause_confirmed && !diagnosis.is_symptom()).filter(|_| is_needed))
 }
 
-/// Returns the safe and unanswered checks of `diagnosis` with their indexes, from the headline's next check on, in the
-/// order of preference.
-fn candidate_checks<'a>(document: &Document, diagnosis: &'a Diagnosis) -> Vec<(usize, &'a DiagnosisCheck)> {
-    let Some(CheckRef::Diagnosis { index: first }) = document.headline.next_check else { return Vec::new() };
+/// Returns the safe and unanswered checks of `diagnosis` with their indexes, from the `proposed` one on, in the order of
+/// preference.
+fn candidate_checks<'a>(diagnosis: &'a Diagnosis, proposed: Option<&CheckRef>) -> Vec<(usize, &'a DiagnosisCheck)> {
+    let Some(&CheckRef::Diagnosis { index: first }) = proposed else { return Vec::new() };
     let checks = diagnosis.verify.iter().enumerate().skip(first);
     let mut candidates = Vec::from_iter(checks.filter(|(_, check)| check.safe && !check.is_answered()));
 
@@ -214,13 +207,13 @@ fn candidate_checks<'a>(document: &Document, diagnosis: &'a Diagnosis) -> Vec<(u
 }
 
 /// Returns whether the inputs already show what a check would read on `nodes`.
-fn is_subject_collected(check: &DiagnosisCheck, nodes: &[&Node], document: &Document) -> bool {
+fn is_subject_collected(check: &DiagnosisCheck, nodes: &[&Node], has_state_files: bool) -> bool {
     match check.spec.reads {
         Some(CheckSubject::Membership) => {
             nodes.iter().any(|node| node.is_observed)
                 && nodes.iter().all(|node| node.is_observed || node.host.is_none())
         }
-        Some(CheckSubject::SavedState) => document.bootstrap.is_some(),
+        Some(CheckSubject::SavedState) => has_state_files,
         Some(CheckSubject::Tables | CheckSubject::Host) | None => false,
     }
 }

@@ -86,7 +86,7 @@ impl DataReport {
     }
 
     /// Returns the clause that the headline needs if the latest incident lost data, unless `diagnosis` is about that loss.
-    pub(crate) fn loss_note(&self, diagnosis: Option<&Diagnosis>) -> Option<&'static str> {
+    pub fn loss_note(&self, diagnosis: Option<&Diagnosis>) -> Option<&'static str> {
         let loss = self.current().find(|statement| statement.is_loss_of_transactions())?;
         let line = loss.evidence.last()?;
         let note = if loss.answer == DataAnswer::Lost { "transactions were lost" } else { "transactions may be lost" };

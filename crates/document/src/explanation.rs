@@ -44,20 +44,6 @@ pub enum Reason {
     Unknown,
 }
 
-/// What an open fault says about the failure in which it occurs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum FaultKind {
-    /// It says what is wrong.
-    #[default]
-    Cause,
-    /// It says that a server has died, which the events of its incident show too.
-    Death,
-    /// It says only that members are out of service, or what their absence does to the others.
-    State,
-    /// It says that something has failed, but not why.
-    Symptom,
-}
-
 impl Explanation {
     /// Returns the entry of a member, or `None` if it is not known to be out of service.
     pub fn absence_of(&self, node: &NodeId) -> Option<&Absence> {

@@ -1,7 +1,5 @@
 //! The incidents of a cluster and their totals, as a post-mortem needs them. All times are in cluster time.
 
-use galera_rca_rules::schema::Role;
-use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::{NodeId, NodeList};
 use std::cmp::Reverse;
 
@@ -13,10 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::data::{DataAnswer, DataStatement};
 use crate::prose::as_clause;
 use crate::timestamp::ReportTimestamp;
-use crate::{ClusterOutage, Diagnosis, Document, Source};
-
-/// With this many failures, all of which are over, the list of incidents says more than the latest diagnosis.
-const MIN_FAILURES_FOR_LIST: usize = 3;
+use crate::{ClusterOutage, Diagnosis, Document};
 
 /// A period from an outage until the cluster was whole again, or a run of faults that caused no outage. No diagnosis
 /// belongs to more than one incident.
@@ -332,77 +327,13 @@ impl Incident {
 }
 
 impl Document {
-    /// Returns the diagnosis with this rank.
-    pub fn diagnosis_with_rank(&self, rank: usize) -> Option<&Diagnosis> {
-        self.diagnoses.get(rank.checked_sub(1)?)
-    }
-
-    /// Returns the number of incidents of one kind.
-    pub fn count_incidents(&self, kind: IncidentKind) -> usize {
-        self.incidents.iter().filter(|incident| incident.kind == kind).count()
-    }
-
-    /// Returns the incident that a diagnosis belongs to.
-    pub fn incident_of(&self, diagnosis: &Diagnosis) -> Option<&Incident> {
-        self.incidents.iter().find(|incident| incident.diagnoses.contains(&diagnosis.rank))
-    }
-
-    /// Returns the incident that the headline is about. A fault in the files has no time, and belongs to the open incident.
+    /// Returns the incident that the headline is about.
     pub fn headline_incident(&self) -> Option<&Incident> {
-        let own = self.headline_diagnosis().and_then(|diagnosis| self.incident_of(diagnosis));
-        let open = || self.incidents.iter().rfind(|incident| incident.is_open && self.is_open_failure());
-        own.or(self.selected_incident()).or_else(open)
-    }
-
-    /// Iterates over the events that a diagnosis explains, oldest first.
-    pub fn events_of(&self, diagnosis: &Diagnosis) -> impl Iterator<Item = &KeyEvent> {
-        let (events, rank) = (self.incident_of(diagnosis).into_iter().flat_map(|found| &found.events), diagnosis.rank);
-        events.filter(move |event| event.diagnosis == Some(rank))
-    }
-
-    /// Returns the first sign of a fault in its incident, in cluster time. Returns `None` if no log shows one.
-    pub fn start_of(&self, diagnosis: &Diagnosis) -> Option<ReportTimestamp> {
-        let Some(effect) = self.events_of(diagnosis).find_map(|event| event.at) else {
-            return diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log);
-        };
-        // The first line of a cause can precede its effect. That of a death is the last sign of life.
-        let is_logged_cause = diagnosis.role == Some(Role::Cause) && !diagnosis.tags.contains(&Tag::ServerDeath);
-        let logged = diagnosis.began.filter(|first| is_logged_cause && *first < effect.instant());
-        Some(logged.map_or(effect, ReportTimestamp::from))
+        self.assessment().leading_incident(self.headline_diagnosis())
     }
 
     /// Returns the diagnosis of the root cause of an incident.
     pub fn root_cause_of(&self, incident: &Incident) -> Option<&Diagnosis> {
         self.diagnosis_with_rank(incident.root?)
-    }
-
-    /// Returns the incident that `--incident` has restricted the document to.
-    pub fn selected_incident(&self) -> Option<&Incident> {
-        self.incidents.iter().find(|incident| Some(incident.number) == self.selected_incident)
-    }
-
-    /// Returns whether the document describes an incident that is over, so that its node states are not the present
-    /// ones. No plan may be based on such a document.
-    pub fn describes_past(&self) -> bool {
-        self.selected_incident().is_some_and(|incident| !incident.is_open)
-    }
-
-    /// Returns whether the node states are those at the end of the evidence, and not those of a past incident or time range.
-    pub fn describes_present(&self) -> bool {
-        !self.describes_past() && self.range_end.is_none()
-    }
-
-    /// Returns whether reports lead with the list of incidents, because there are several failures and none is open. A
-    /// member that is out of service comes first, unless the whole cluster was shut down.
-    pub fn leads_with_incidents(&self) -> bool {
-        self.has_many_past_failures() && (self.members_out_of_service().is_empty() || self.has_every_node_left())
-    }
-
-    /// Returns whether there were enough failures for a list, and all of them are over.
-    fn has_many_past_failures(&self) -> bool {
-        let is_open_failure = |incident: &Incident| incident.is_open && incident.kind == IncidentKind::Failure;
-        self.count_incidents(IncidentKind::Failure) >= MIN_FAILURES_FOR_LIST
-            && !self.incidents.iter().any(is_open_failure)
-            && self.diagnoses.first().is_some_and(Diagnosis::is_resolved)
     }
 }

@@ -4,8 +4,8 @@
 //! renamed. Renderers read only serialized fields, because a redacted report is rendered from a copy that has passed
 //! through JSON. The exception is [`Document::invocation`], which is no result of the analysis.
 //!
-//! The pipeline of the diagnosis crate decides the ranks and the verdict, and then writes the document. Renderers only
-//! read it. [`outcome`] derives the exit status, [`check`] describes the confirming commands, [`history`]
+//! The diagnosis crate decides everything, and then writes the document once. Renderers only read it. [`assessment`] has
+//! the questions that both ask, [`outcome`] derives the exit status, [`check`] describes the confirming commands, [`history`]
 //! the merged cluster history, and [`node_status`] the last state of each node. Text from a log is untrusted and must
 //! pass through [`printable::printable`] before it is stored. The crate does no IO, and only deserialization can fail.
 //!
@@ -17,6 +17,7 @@
 //! assert_eq!(document.verdict, Verdict::Unknown);
 //! ```
 
+pub mod assessment;
 pub mod cause;
 pub mod change;
 pub mod check;
@@ -41,18 +42,16 @@ pub mod startup;
 use std::borrow::Cow;
 
 pub use check::{CheckOutcome, CheckResult, CommandKind, DiagnosisCheck};
-use chrono::NaiveDateTime;
 use galera_rca_log::keyword_enum;
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::version::Version;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_model::state::OperationalState;
 use galera_rca_plan::bootstrap::BootstrapAdvice;
 pub use galera_rca_plan::fault::RemedyStep;
 use galera_rca_plan::{FixOutline, Plan, Repairs, SuccessCheck};
-use galera_rca_readiness::Requirement;
 pub use galera_rca_readiness::corrections::OptionFilePatch;
 pub use galera_rca_readiness::tls::{Acceptance, Channel, TrustTable};
-use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{Maturity, Role, RunOn, SettledBy, Severity};
 use galera_rca_rules::tag::Tag;
 pub use galera_rca_text::{node_id, printable, prose, timestamp};
@@ -172,8 +171,8 @@ pub struct Document {
     #[serde(default, skip_serializing_if = "is_zero")]
     pub ignored: usize,
     /// The highest severity that counts toward the exit status, including hidden diagnoses. Refuted diagnoses do not
-    /// count, and resolved ones count as a warning at most. Not serialized.
-    #[serde(skip)]
+    /// count, and resolved ones count as a warning at most.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub worst_severity: Option<Severity>,
     /// The inputs and options that suggested commands repeat. Not serialized, so a redacted copy names no input.
     #[serde(skip)]
@@ -309,6 +308,11 @@ pub struct InputSummary {
 }
 
 impl InputSummary {
+    /// Returns the latest timestamp in `inputs`, or `None` if none has timestamps.
+    pub fn latest_time(inputs: &[Self]) -> Option<ReportTimestamp> {
+        inputs.iter().filter_map(|input| input.last_time).max_by_key(|time| time.instant())
+    }
+
     /// Returns whether the input is read as lines of text, unlike a certificate or the description of a container.
     pub fn has_lines(&self) -> bool {
         !self.format.is_empty() && self.format != PEM_FORMAT
@@ -334,6 +338,19 @@ pub struct ClusterInfo {
 }
 
 impl ClusterInfo {
+    /// Returns whether `node` runs standalone and its log shows no earlier run with Galera either.
+    pub fn is_without_galera(&self, node: &NodeStatus) -> bool {
+        let info = self.nodes.iter().find(|info| info.name == node.node);
+        node.own_log
+            && [Some(node.state), node.last_state].contains(&Some(OperationalState::Standalone))
+            && info.is_some_and(|info| info.provider_version.is_none() && info.uuids.is_empty())
+    }
+
+    /// Returns whether `node` does not serve clients. A server that has never had Galera is no member, and does not count.
+    pub fn is_member_out_of_service(&self, node: &NodeStatus) -> bool {
+        node.is_out_of_service() && !self.is_without_galera(node)
+    }
+
     /// Returns a sentence that lists each node's server and Galera versions, or `None` if the versions are not mixed.
     pub fn mixed_versions_note(&self) -> Option<String> {
         if !self.mixed {
@@ -422,6 +439,9 @@ pub struct Diagnosis {
     pub node: NodeList,
     /// False if `node` only observed the fault of a peer that the logs do not name.
     pub node_known: bool,
+    /// The label and the name of its cluster, as far as they are known. A document can cover several clusters.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub cluster: String,
     /// The connection or statement that causes a stall.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connection: Option<stall::BlockingConnection>,
@@ -439,6 +459,12 @@ pub struct Diagnosis {
     pub observed_by: Vec<NodeId>,
     pub first_seen: Option<ReportTimestamp>,
     pub last_seen: Option<ReportTimestamp>,
+    /// The time of `first_seen` in cluster time, which is adjusted for clock skew.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub began: Option<ReportTimestamp>,
+    /// The most recent occurrence. Absent for a fault that no line with a time shows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latest: Option<Occurrence>,
     pub count: u64,
     pub cause: String,
     pub why: String,
@@ -467,38 +493,9 @@ pub struct Diagnosis {
     /// The role of the rule, such as cause or symptom. Absent for a check that reports only a risk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
-    /// The platform that the node at fault runs on.
-    #[serde(skip)]
-    pub platform: Platform,
-    /// When the fault was first seen, in cluster time (adjusted for clock skew). `first_seen` uses the log's own clock,
-    /// which may be wrong.
-    #[serde(skip)]
-    pub began: Option<NaiveDateTime>,
-    /// The sentence of `cause` that gives the arithmetic of a loss of quorum, if it has one.
-    #[serde(skip)]
-    pub quorum_reason: Option<String>,
-    /// The other sentences of `cause`, if it has that one. The methods that extend the cause keep both up to date.
-    #[serde(skip)]
-    pub plain_cause: Option<String>,
-    /// The other nodes that its lines mention, such as the donor of a failed joiner.
-    #[serde(skip)]
-    pub peers: Vec<NodeId>,
-    /// The cluster that the diagnosis belongs to, as formatted by `id::cluster_key`. A document can cover several
-    /// clusters.
-    #[serde(skip)]
-    pub cluster: Option<String>,
-    /// The start and end of the most recent occurrence, in cluster time. A resolved fault ends when it is resolved.
-    #[serde(skip)]
-    pub latest: Option<(NaiveDateTime, NaiveDateTime)>,
     /// True if the message only reports that an earlier step failed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follows_error: bool,
-    /// How the nodes came to differ, if the fault is an inconsistency whose origin is known.
-    #[serde(skip)]
-    pub origin: Option<Box<recovery::InconsistencyOrigin>>,
-    /// What FIX would show if this diagnosis were the headline. Set only for the first twenty.
-    #[serde(skip)]
-    pub fix: Option<FixOutline>,
     /// True if current files show that the cause has been removed, although the outage continues.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_corrected: bool,
@@ -512,18 +509,17 @@ pub struct Diagnosis {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<String>")]
     pub tags: Vec<Tag>,
-    /// The condition that the fault fails, with the option or file that it concerns.
-    #[serde(skip)]
-    pub fails: Option<Requirement>,
-    /// True if the failed operation of its node has an error that no rule knows, which may be the cause.
-    #[serde(skip)]
-    pub is_beside_unknown_error: bool,
     /// True for advice on the configuration outside `galera-rca check`. It has the severity `info`, and sets no verdict.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_suggestion: bool,
-    /// What it says about its failure.
-    #[serde(skip)]
-    pub kind: explanation::FaultKind,
+}
+
+/// The period of one occurrence of a fault, in cluster time.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Occurrence {
+    pub from: ReportTimestamp,
+    /// The time of its last line, or of its resolution.
+    pub to: ReportTimestamp,
 }
 
 /// A condition that a node must meet in order to start and join, and for which the input lacks a fact.
@@ -536,34 +532,6 @@ pub struct UndecidedCondition {
 }
 
 impl Diagnosis {
-    /// Replaces the cause, including any reason for a loss of quorum that was appended to it.
-    pub fn replace_cause(&mut self, cause: String) {
-        self.cause = cause;
-        self.quorum_reason = None;
-        self.plain_cause = None;
-    }
-
-    /// Appends a sentence to the cause.
-    pub fn append_to_cause(&mut self, sentence: &str) {
-        for cause in std::iter::once(&mut self.cause).chain(&mut self.plain_cause) {
-            *cause = format!("{cause} {sentence}");
-        }
-    }
-
-    /// Puts an introduction before the cause.
-    pub fn prepend_to_cause(&mut self, introduction: &str) {
-        for cause in std::iter::once(&mut self.cause).chain(&mut self.plain_cause) {
-            *cause = format!("{introduction} {cause}");
-        }
-    }
-
-    /// Appends the arithmetic of a loss of quorum to the cause, and keeps the cause without it as `plain_cause`.
-    pub fn append_quorum_reason(&mut self, reason: String) {
-        let cause = format!("{} {reason}", self.cause);
-        self.plain_cause = Some(std::mem::replace(&mut self.cause, cause));
-        self.quorum_reason = Some(reason);
-    }
-
     /// Returns a sentence that states when and how the fault was resolved, or `None` if it is unresolved.
     pub fn recovery_note(&self) -> Option<String> {
         let time = self.in_service_since?.format_date_time();
@@ -719,7 +687,7 @@ pub struct FoldedSymptom {
     /// The start in cluster time and the first line of the symptom. Available only if its log was indexed; not
     /// serialized.
     #[serde(skip)]
-    pub first: Option<Box<(Option<NaiveDateTime>, Evidence)>>,
+    pub first: Option<Box<(Option<chrono::NaiveDateTime>, Evidence)>>,
 }
 
 /// Another cause that is still possible.
@@ -872,22 +840,12 @@ impl Document {
         zone.map_or_else(String::new, |zone| format!(" (in {zone})"))
     }
 
-    /// Returns the latest timestamp in any input, or `None` if no input has timestamps.
-    pub fn end_time(&self) -> Option<ReportTimestamp> {
-        self.inputs.iter().filter_map(|input| input.last_time).max_by_key(|time| time.instant())
-    }
-
     /// Returns a sentence that qualifies "no problems found" if the logs are only a short excerpt.
     pub fn short_log_caveat(&self) -> Option<&'static str> {
         const MIN_LINES_FOR_HEALTH: u64 = 30;
         let lines: u64 = self.inputs.iter().map(|input| input.lines).sum();
         (!self.cluster.nodes.is_empty() && lines < MIN_LINES_FOR_HEALTH)
             .then_some("These few lines cannot show that the cluster is healthy. Pass the complete log.")
-    }
-
-    /// Returns false if any input, or part of one, could not be read.
-    pub fn is_fully_read(&self) -> bool {
-        self.inputs.iter().all(|input| input.problems.is_empty())
     }
 }
 

@@ -1,12 +1,10 @@
 //! Queries about the result of an analysis: the outcome for the exit status, and the status of each diagnosis.
 
-use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_text::node_id::NodeId;
 
-use super::node_status::Liveness;
 use super::{CheckResult, Diagnosis, Document, Effect, Evidence, InputCoverage, InputSummary, Source, Verdict};
 
 impl InputCoverage {
@@ -31,30 +29,7 @@ pub enum ExitOutcome {
     Incomplete,
 }
 
-/// The reason why a document has no diagnosis to show.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum EmptyReason {
-    /// No problem was found.
-    NoProblems,
-    /// The input is not sufficient for a verdict.
-    InsufficientInput,
-    /// The logs contain errors that no rule recognizes.
-    UnknownErrors,
-    /// All diagnoses are below the requested severity.
-    BelowSeverity,
-}
-
 impl Document {
-    /// Returns the reason why there is no diagnosis to show. Meaningful only if `diagnoses` is empty.
-    pub fn empty_reason(&self) -> EmptyReason {
-        match self.verdict {
-            Verdict::Healthy => EmptyReason::NoProblems,
-            Verdict::Unknown => EmptyReason::InsufficientInput,
-            Verdict::Warning if self.has_unknown_errors() => EmptyReason::UnknownErrors,
-            Verdict::Warning | Verdict::Failure => EmptyReason::BelowSeverity,
-        }
-    }
-
     /// Returns the outcome for the exit status. Diagnoses of severity `fail_on` or higher count as findings, even if
     /// hidden. Evidence that could not be used does not hide a failure, but rules out a clean outcome without one.
     pub fn outcome(&self, fail_on: Severity) -> ExitOutcome {
@@ -64,16 +39,6 @@ impl Document {
             }
             outcome => outcome,
         }
-    }
-
-    /// Returns whether the document is about a failure that lasts to the end of the evidence.
-    pub fn is_open_failure(&self) -> bool {
-        self.verdict == Verdict::Failure && self.describes_present() && !self.now.is_empty()
-    }
-
-    /// Returns whether the input has neither the status nor the unit of any server.
-    pub fn has_only_logs(&self) -> bool {
-        self.now.iter().all(|node| node.unit.is_none() && node.alive != Some(Liveness::Status))
     }
 
     /// Returns whether the text of an evidence line is in its input. For a certificate, the description of a container or
@@ -90,11 +55,6 @@ impl Document {
     pub fn is_message_without_context(&self) -> bool {
         matches!(&self.now[..], [only] if only.node == UNNAMED_NODE && only.displayed_state() == OperationalState::Unknown)
             && self.end_time().is_none()
-    }
-
-    /// Returns true if the logs contain errors that no rule recognizes.
-    pub fn has_unknown_errors(&self) -> bool {
-        self.unexplained.iter().any(|message| message.level == Level::Error)
     }
 }
 

@@ -1,11 +1,11 @@
-//! The conclusions of the planner that reports show, and the origin of an inconsistency.
+//! The conclusions of the planner that reports show.
 
+use std::collections::BTreeMap;
+
+use galera_rca_plan::FixOutline;
 use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::data::DataStatement;
-use crate::incident::KeyEvent;
 
 /// What the planner has concluded about the cluster besides its steps.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -24,13 +24,7 @@ pub struct RecoverySummary {
     /// The nodes that an unfinished SST has left without data. Empty while the log of a member shows it in service.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub emptied_by_sst: Vec<NodeId>,
-}
-
-/// What made the nodes differ, for the chain and the answer about the data. It is not serialized.
-#[derive(Clone, Debug, Default)]
-pub struct InconsistencyOrigin {
-    /// The events with which the chain begins. Each is the cause of the next, and the last one that of a vote.
-    pub events: Vec<KeyEvent>,
-    /// What is at risk, if the positions of the nodes cannot show that.
-    pub data: Option<DataStatement>,
+    /// What FIX would show if the diagnosis with this rank were the headline. Only `follow` asks for these.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub fix_by_rank: BTreeMap<usize, FixOutline>,
 }

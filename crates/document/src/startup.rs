@@ -5,8 +5,6 @@ use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::{Document, Verdict};
-
 /// What will happen when a node starts with the checked option files.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct StartupForecast {
@@ -19,13 +17,4 @@ pub struct StartupForecast {
     pub summary: String,
     /// A sentence about the server versions and inputs on which the forecast is based.
     pub scope: String,
-}
-
-impl Document {
-    /// Returns the forecasts that a report starts with, worst first. Returns none if they are all good although the
-    /// verdict is not, because they would hide the real problem.
-    pub fn startup_headlines(&self) -> &[StartupForecast] {
-        let is_all_good = self.startup.iter().all(|forecast| forecast.outcome == StartupOutcome::Joins);
-        if is_all_good && matches!(self.verdict, Verdict::Failure | Verdict::Unknown) { &[] } else { &self.startup }
-    }
 }

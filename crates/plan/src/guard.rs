@@ -38,7 +38,7 @@ impl Guard {
             Question::HasState(_)
             | Question::JoinsByIst
             | Question::HasPosition
-            | Question::CanServersReconnect
+            | Question::CanServersReconnect { .. }
             | Question::HasNoOtherNode { .. } => {
                 return None;
             }

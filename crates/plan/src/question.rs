@@ -40,7 +40,10 @@ pub enum Question {
     },
     /// The running servers of all nodes can reconnect without a conflict. Most nodes are in the only primary component,
     /// or else all running servers are: Primary together, non-Primary at one seqno, or still starting.
-    CanServersReconnect,
+    CanServersReconnect {
+        /// The only nodes on which a server may run without quorum. Another one may have reached their seqno with other writes.
+        last_members: Vec<NodeId>,
+    },
     /// `wsrep_cluster_address` has no data node besides the `named` ones.
     HasNoOtherNode {
         named: Vec<NodeId>,
@@ -80,7 +83,7 @@ impl Question {
         matches!(
             self,
             Self::IsNoOtherPrimary { .. }
-                | Self::CanServersReconnect
+                | Self::CanServersReconnect { .. }
                 | Self::HasNoOtherNode { .. }
                 | Self::IsOnlyChosenMarked
         )
@@ -93,7 +96,7 @@ impl Question {
             | Self::IsPrimary
             | Self::IsNotPrimary
             | Self::IsNoOtherPrimary { .. }
-            | Self::CanServersReconnect
+            | Self::CanServersReconnect { .. }
             | Self::HasNoOtherNode { .. }
             | Self::IsNonPrimary { .. }
             | Self::IsStopped => None,
@@ -112,7 +115,7 @@ impl Question {
             Self::IsSynced | Self::IsPrimary => "{nodes} {is} Primary",
             Self::IsNotPrimary | Self::IsNoOtherPrimary { .. } => "{nodes} {is} not Primary",
             Self::IsNonPrimary { .. } => "the status is still non-Primary on {nodes}",
-            Self::CanServersReconnect => "the running servers can reconnect without a conflict",
+            Self::CanServersReconnect { .. } => "the running servers can reconnect without a conflict",
             Self::HasNoOtherNode { .. } => "wsrep_cluster_address lists no further data node",
             Self::IsStopped => "{nodes} {is} stopped",
             Self::HasNotRunAlone | Self::IsOnlyChosenMarked => "{nodes} {has} not run alone (safe_to_bootstrap: 0)",
@@ -147,11 +150,11 @@ impl Question {
                 format!("the status is non-Primary, and wsrep_last_committed is {seqno}")
             }
             Self::IsStopped => "the server is not running".to_owned(),
-            Self::CanServersReconnect => {
+            Self::CanServersReconnect { last_members } => format!(
                 "most nodes are in the only primary component, or all running servers are alike: Primary together, \
-                 non-Primary at one seqno, or still starting"
-                    .to_owned()
-            }
+                 still starting, or non-Primary at one seqno on no other node than {}",
+                format_name_list(last_members)
+            ),
             Self::HasNoOtherNode { named } => format!("it lists no data node other than {}", format_name_list(named)),
             Self::HasNotRunAlone | Self::IsOnlyChosenMarked => "this prints 'unmarked'".to_owned(),
             Self::HasState(_) => "this prints 'unchanged'".to_owned(),
@@ -189,7 +192,7 @@ impl Question {
                 Vec::new(),
             ),
             Self::JoinsByIst => (ist_test(shell)?, words(&["IST"]), Vec::new()),
-            Self::HasPosition | Self::CanServersReconnect | Self::HasNoOtherNode { .. } => return None,
+            Self::HasPosition | Self::CanServersReconnect { .. } | Self::HasNoOtherNode { .. } => return None,
             Self::IsNotAheadOf(limit) => (compare_with_limit(&read("")?, limit), words(&["included"]), Vec::new()),
             Self::IsAtRecoveredPosition(position) => (read("")?, vec![position.to_string()], Vec::new()),
             Self::IsAtSavedSeqno { seqno, may_be_reset } => {

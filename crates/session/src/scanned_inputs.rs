@@ -8,13 +8,14 @@ use std::path::{Path, PathBuf};
 
 use chrono::NaiveDateTime;
 use galera_rca_diagnosis::check::NodeEvidence;
-use galera_rca_diagnosis::check::candidate::{Assessment, Candidate, assess};
+use galera_rca_diagnosis::check::candidate::{self, Candidate, assess};
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles};
 use galera_rca_diagnosis::follow::observed::{ObservedIncident, observe};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::inputs::{AnalysisInputs, AnalysisOptions, Detail, ReadSummary};
 use galera_rca_diagnosis::pipeline::{self, PlanInputs};
 use galera_rca_diagnosis::restart::{Doubt, Objection};
+use galera_rca_document::assessment::Assessment;
 use galera_rca_document::left_out::LeftOutInput;
 use galera_rca_document::printable::{printable, sanitize};
 use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
@@ -262,7 +263,7 @@ impl ScannedInputs {
     }
 
     /// Finds the faults that a file would add to its node. `model` is the one that [`Self::analyze`] passes to its query.
-    pub fn assess(&self, file: &Candidate<'_>, model: &ClusterModel<'_>, env: &dyn HostEnv) -> Option<Assessment> {
+    pub fn assess(&self, file: &Candidate<'_>, model: &ClusterModel<'_>, env: &dyn HostEnv) -> Option<candidate::Assessment> {
         assess(&self.node_files, file, model, &DiscoveredFilesEnv { discovered: &self.discovered, fallback: env })
     }
 
@@ -346,22 +347,19 @@ impl ScannedInputs {
                 until: self.window.until,
             },
             other_inputs: self.other_inputs(),
+            left_out: &self.identified.left_out,
+            has_collected_files: !self.discovered.is_empty(),
             configurations: &configurations,
             options: &self.options,
             keep: self.choices.keep.as_ref(),
             detail,
         };
 
-        let mut document = pipeline::analyze(table, &mut model, &inputs, |document, model| PlanInputs {
-            bootstrap: if document.describes_past() { None } else { self.bootstrap_advice(model, document.verdict) },
-            state: needs_plan(document, detail).then(|| self.cluster_state(model, &configurations)),
+        let document = pipeline::analyze(table, &mut model, &inputs, |facts, model| PlanInputs {
+            bootstrap: if facts.describes_past() { None } else { self.bootstrap_advice(model, facts.verdict) },
+            state: needs_plan(facts, detail).then(|| self.cluster_state(model, &configurations)),
+            needs_each_fix: matches!(detail, Detail::Recent(_)),
         });
-        document.left_out.clone_from(&self.identified.left_out);
-        if !self.discovered.is_empty() {
-            // A patch must apply to the original files, but collected copies may lack their comments and passwords.
-            document.corrections = Default::default();
-        }
-
         let result = query(&document, &model, &configurations);
         (document, result)
     }
@@ -491,14 +489,14 @@ impl ScannedInputs {
 }
 
 /// Returns whether an analysis with this `detail` plans the recovery. That of `follow` does only if something is open.
-fn needs_plan(document: &Document, detail: Detail) -> bool {
+fn needs_plan(facts: &Assessment<'_>, detail: Detail) -> bool {
     let is_open = |diagnosis: &Diagnosis| diagnosis.severity >= Severity::Warning && !diagnosis.is_resolved();
 
     match detail {
         Detail::Full => true,
         Detail::Brief => false,
         Detail::Recent(_) => {
-            document.incidents.iter().any(|incident| incident.is_open) || document.diagnoses.iter().any(is_open)
+            facts.incidents.iter().any(|incident| incident.is_open) || facts.diagnoses.iter().any(is_open)
         }
     }
 }

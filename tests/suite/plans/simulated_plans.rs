@@ -319,10 +319,11 @@ fn plans_for_longer_histories_do_no_harm() {
     run_without_harm(trials);
 }
 
-/// In these histories, a primary component runs that the end of the log does not show.
+/// In these histories, a primary component has run that the end of the log does not show.
 #[test]
 fn link_is_restored_only_after_a_comparison_of_the_running_servers() {
-    run_without_harm([201_485, 204_643, 208_282].into_iter().flat_map(|seed| seeded_ends(seed..seed + 1)).collect());
+    let seeds = [201_485, 204_643, 208_282, 312_702, 319_078];
+    run_without_harm(seeds.into_iter().flat_map(|seed| seeded_ends(seed..seed + 1)).collect());
 }
 
 /// A node that was bootstrapped beside the cluster has the highest seqno, and one log does not show that fork.

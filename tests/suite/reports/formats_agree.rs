@@ -133,7 +133,7 @@ fn a_server_without_galera_is_not_called_healthy() {
     for node in &mut document.cluster.nodes {
         (node.provider_version, node.uuids) = (None, Vec::new());
     }
-    document.headline = galera_rca_document::headline::Headline::choose(&document);
+    document.headline = galera_rca_diagnosis::choose_headline(&document.assessment(), false);
     let expected = "The log of node1 is not from a Galera node, so the state of its group was not assessed";
     assert_eq!((document.headline.label, document.headline.text.as_str()), (VerdictLabel::NoGalera, expected));
     assert_formats_agree(&document, "standalone");

@@ -168,7 +168,7 @@ fn command_that_changes_something_is_never_shown_as_a_check() {
     let mut document = port_in_use_document();
     assert!(render(&document, 80, false).contains("\nCHECK "));
     document.diagnoses[0].verify.iter_mut().for_each(|check| check.safe = false);
-    document.headline = galera_rca_document::headline::Headline::choose(&document);
+    document.headline = galera_rca_diagnosis::choose_headline(&document.assessment(), false);
     let text = render(&document, 80, false);
     assert!(!text.contains("\nCHECK ") && text.contains("\nFIX "), "{text}");
 }

@@ -216,15 +216,16 @@ impl Operator {
     }
 
     /// Answers [`Question::CanServersReconnect`] from what status queries show.
-    fn can_servers_reconnect(&self) -> bool {
+    fn can_servers_reconnect(&self, last_members: &[NodeId]) -> bool {
         let servers = &self.cluster.servers;
         let without_quorum = (0..servers.len()).filter(|&node| self.cluster.state(node) == ServerState::NonPrimary);
+        let are_last_members = without_quorum.clone().all(|node| last_members.contains(&SimulatedCluster::id(node)));
         let seqnos = BTreeSet::from_iter(without_quorum.map(|node| servers[node].data.len()));
         let serving = self.serving_nodes();
         let is_any_starting = (0..servers.len()).any(|node| self.cluster.state(node) == ServerState::Waiting);
 
         match self.cluster.primary_components().len() {
-            0 => seqnos.len() + usize::from(is_any_starting) <= 1,
+            0 => are_last_members && seqnos.len() + usize::from(is_any_starting) <= 1,
             1 => (seqnos.is_empty() && !is_any_starting) || 2 * serving.len() > servers.len(),
             _ => false,
         }
@@ -305,7 +306,7 @@ impl Operator {
             Question::IsNoOtherPrimary { named } => {
                 self.serving_nodes().into_iter().all(|node| named.contains(&SimulatedCluster::id(node)))
             }
-            Question::CanServersReconnect => self.can_servers_reconnect(),
+            Question::CanServersReconnect { last_members } => self.can_servers_reconnect(last_members),
             Question::HasNoOtherNode { named } => named.len() >= self.cluster.servers.len(),
             Question::IsOnlyChosenMarked => {
                 let is_marked = |node: &usize| !self.answer(&Question::HasNotRunAlone, *node);

@@ -29,13 +29,13 @@ use std::collections::BTreeMap;
 
 use compare::Comparison;
 pub use evidence::NodeEvidence;
-use galera_rca_document::Document;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::failed_operation::FailedOperation;
 use galera_rca_readiness::Readiness;
 pub(crate) use galera_rca_readiness::{CheckFinding, NodeConfig};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_text::node_id::NodeId;
+use node_files::FileReport;
 use stall::StallAnalysis;
 pub(crate) use text::to_finding;
 
@@ -46,7 +46,7 @@ pub(crate) struct NodeChecks<'a> {
     nodes: &'a NodeEvidence<'a>,
     /// The platform of each node, if any node is a container or pod.
     platforms: BTreeMap<NodeId, Platform>,
-    stalls: StallAnalysis<'a>,
+    pub stalls: StallAnalysis<'a>,
     comparison: Comparison,
 }
 
@@ -55,6 +55,7 @@ pub(crate) struct CheckedFindings<'a> {
     /// Those of the logs come first.
     pub findings: Vec<Finding<'a>>,
     pub readiness: Readiness,
+    pub files: FileReport,
 }
 
 impl<'a> NodeChecks<'a> {
@@ -69,14 +70,12 @@ impl<'a> NodeChecks<'a> {
     }
 
     /// Traces the inconsistencies among the `findings` of the logs to their origin, and adds the findings of all checks.
-    /// The first errors of the failed `operations` are joined with the files. `document` receives the description of the
-    /// checked inputs, and the forecasts and corrections.
+    /// The first errors of the failed `operations` are joined with the files.
     pub(crate) fn add_findings(
         &'a self,
         mut findings: Vec<Finding<'a>>,
         operations: &[FailedOperation<'_>],
         model: &ClusterModel<'_>,
-        document: &mut Document,
     ) -> CheckedFindings<'a> {
         let nodes = self.nodes;
         let catalogs = nodes.files.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog));
@@ -86,15 +85,10 @@ impl<'a> NodeChecks<'a> {
         let sources = inconsistency::Sources { model, nodes: &settings, platforms: self.platforms.clone() };
         inconsistency::trace(&mut findings, &mut differences, &sources);
 
-        let (of_files, readiness) = nodes.files.check(nodes, &differences, operations, model, document);
-        findings.extend(of_files);
-        findings.extend(self.stalls.findings(document));
+        let checked = nodes.files.check(nodes, &differences, operations, model);
+        findings.extend(checked.findings);
+        findings.extend(self.stalls.findings());
         findings.extend(self.comparison.to_findings(&self.platforms));
-        CheckedFindings { findings, readiness }
-    }
-
-    /// Adds the snapshots that would decide a stall to the missing evidence of a document that has its diagnoses.
-    pub(crate) fn request_snapshots(&self, document: &mut Document) {
-        self.stalls.request_snapshots(document);
+        CheckedFindings { findings, ..checked }
     }
 }

@@ -10,7 +10,8 @@ use std::sync::Arc;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use galera_rca_document::printable::printable;
-use galera_rca_document::{Document, InputSummary, MissingEvidence, Source};
+use galera_rca_document::startup::StartupForecast;
+use galera_rca_document::{InputSummary, MissingEvidence, OptionFilePatch, Source};
 use galera_rca_log::parse::version::Series;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::failed_operation::FailedOperation;
@@ -34,11 +35,10 @@ use super::status::attribution::StatusByNode;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::{
-    CheckFinding, NodeConfig, container, divergence, durability, layout, live, pacemaker, release, settings, startup,
-    to_finding, upgrade,
+    CheckFinding, CheckedFindings, NodeConfig, container, divergence, durability, layout, live, pacemaker, release,
+    settings, startup, to_finding, upgrade,
 };
 use crate::check::setting_differences::Difference;
-use crate::finding::Finding;
 use crate::write::history::node_name;
 use galera_rca_model::platform::container_platforms;
 use galera_rca_plan::bootstrap::Refusal;
@@ -115,35 +115,48 @@ pub struct NodeFiles {
     pub options: CheckOptions,
 }
 
+/// What the checks say about the inputs other than logs, apart from their findings.
+#[derive(Default)]
+pub(crate) struct FileReport {
+    pub inputs: Vec<InputSummary>,
+    /// Whether any of them has data of a server.
+    pub has_server_data: bool,
+    /// Whether too little of some node was checked to call it healthy.
+    pub is_inconclusive: bool,
+    pub missing: Vec<MissingEvidence>,
+    pub startup: Vec<StartupForecast>,
+    /// Present only if some member would refuse another.
+    pub tls: Option<TrustTable>,
+    pub corrections: Vec<OptionFilePatch>,
+}
+
 impl NodeFiles {
-    /// Runs all checks and returns their findings with what these say about the conditions of each node.
-    /// The inputs, corrections, startup forecasts and missing evidence are
-    /// added to `document`. `nodes` and `by_node` are the parsed option files and status inputs, and
-    /// `differences` are the settings that differ and explain no fault. `operations` are those that have failed.
+    /// Runs all checks. `differences` are the settings that differ and explain no fault, and `operations` are those that
+    /// have failed.
     pub(crate) fn check(
         &self,
         evidence: &super::NodeEvidence<'_>,
         differences: &[Difference],
         operations: &[FailedOperation<'_>],
         model: &ClusterModel<'_>,
-        document: &mut Document,
-    ) -> (Vec<Finding<'static>>, Readiness) {
+    ) -> CheckedFindings<'static> {
         let (nodes, by_node, host_env) = (evidence.configurations(), &evidence.statuses, evidence.host_env);
         let (logs, snapshots) = (model.logs(), &by_node.snapshots);
         let write_rate = status::write_rate(snapshots, self.options.interval);
         let targets = GcacheTargets { downtime: self.options.downtime, write_rate };
 
         let mut findings = self.configuration_findings(nodes, targets, differences, by_node, model);
-        document.corrections = nodes.iter().filter_map(|node| build_patch(node, targets)).collect();
+        let corrections = nodes.iter().filter_map(|node| build_patch(node, targets)).collect();
+        let mut report = FileReport { corrections, ..FileReport::default() };
 
         let mut observed = self.status_findings(nodes, snapshots, model);
         let failures = container::failures(model);
-        document.coverage.has_server_data |= !failures.is_empty();
+        report.has_server_data = !failures.is_empty() || !snapshots.is_empty();
         observed.extend(self.gap_findings(nodes, model));
         observed.extend(failures);
         observed.extend(pacemaker::findings(model));
 
-        let missing = &mut document.missing_evidence;
+        let missing = &mut report.missing;
         missing.extend(self.missing_inputs(nodes, model));
         if let Some(release) = self.options.upgrade_to {
             let (obstacles, unverified) = upgrade::findings(release, nodes, logs, snapshots);
@@ -156,11 +169,13 @@ impl NodeFiles {
         let (tls_findings, trust) = self.check_tls(&tls_files, nodes, snapshots, now, model, missing);
         findings.extend(tls_findings);
         missing.dedup();
-        document.tls = trust.channels.iter().any(|channel| channel.has_refusal()).then(|| trust.clone());
+        report.tls = trust.channels.iter().any(|channel| channel.has_refusal()).then(|| trust.clone());
 
         joining::add_causes_of_errors(&mut findings, nodes, operations, model);
         nodes.iter().for_each(|node| configuration::share_pasted_provider_options(node, &mut findings));
-        self.add_inputs(document, nodes, &tls_files, by_node);
+        report.inputs = nodes.iter().flat_map(option_file_inputs).chain(tls_inputs(&tls_files)).collect();
+        report.has_server_data |= report.inputs.iter().any(|input| input.lines > 0);
+        report.inputs.extend(self.statuses.iter().map(|status| summarize_status(status, by_node)));
 
         let has_forecasts = self.options.forecasts_startup && self.options.upgrade_to.is_none() && self.tls.is_empty();
         if has_forecasts {
@@ -174,13 +189,13 @@ impl NodeFiles {
         let readiness = Readiness::evaluate(findings.iter_mut().chain(&mut observed), nodes, trust, model);
         if has_forecasts {
             let has_observations = !logs.is_empty() || !snapshots.is_empty();
-            add_forecasts(document, nodes, &[findings.as_slice(), &observed].concat(), has_observations);
+            add_forecasts(&mut report, nodes, &[findings.as_slice(), &observed].concat(), has_observations);
         }
 
         findings.retain(|finding| finding.obstacle.is_some() || finding.prevents_start || !self.options.only_obstacles);
         let configured = findings.into_iter().filter_map(|finding| to_finding(finding, Source::Check));
         let observed = observed.into_iter().filter_map(|finding| to_finding(finding, Source::Status));
-        (configured.chain(observed).collect(), readiness)
+        CheckedFindings { findings: configured.chain(observed).collect(), readiness, files: report }
     }
 
     /// Returns the findings about how the nodes, their volumes and their containers are configured.
@@ -317,25 +332,6 @@ impl NodeFiles {
         let evidence = TlsEvidence { files, configurations: nodes, collected, snapshots, model };
         let window = ValidityWindow { now: now.unwrap_or_default(), min_validity: self.options.min_validity };
         tls::nodes::analyze(evidence, window)
-    }
-
-    /// Adds the option files, TLS files and status inputs to the inputs of `document`.
-    fn add_inputs(
-        &self,
-        document: &mut Document,
-        nodes: &[NodeConfig],
-        tls_files: &[TlsFileSet],
-        by_node: &StatusByNode,
-    ) {
-        for input in nodes.iter().flat_map(option_file_inputs).chain(tls_inputs(tls_files)) {
-            document.coverage.has_server_data |= input.lines > 0;
-            document.inputs.push(input);
-        }
-
-        document.inputs.extend(self.statuses.iter().map(|status| summarize_status(status, by_node)));
-        document.coverage.has_server_data |= !by_node.snapshots.is_empty();
-
-        document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
     }
 
     /// Returns the account in the `wsrep_sst_auth` of each node for which a catalog or a description has it.
@@ -554,15 +550,15 @@ fn is_outdated(snapshot: &StatusSnapshot, model: &ClusterModel<'_>) -> bool {
     conflicts.any(|conflict| !conflict.is_snapshot_newer)
 }
 
-/// Adds the startup forecast of each node to `document`. If the input shows what the servers really do
+/// Adds the startup forecast of each node to `report`. If the input shows what the servers really do
 /// (`has_observations`), that is the better headline, so only a certain failure is added, except for a collection.
-fn add_forecasts(document: &mut Document, nodes: &[NodeConfig], findings: &[CheckFinding], has_observations: bool) {
+fn add_forecasts(report: &mut FileReport, nodes: &[NodeConfig], findings: &[CheckFinding], has_observations: bool) {
     for node in nodes {
         let forecast = startup::forecast(node, nodes, findings);
         // Almost nothing was checked on a server without Galera, so it must not be called healthy.
         let is_unchecked = !node.is_galera_enabled()
             && forecast.as_ref().is_none_or(|forecast| forecast.outcome != StartupOutcome::Standalone);
-        document.coverage.is_inconclusive |= is_unchecked;
+        report.is_inconclusive |= is_unchecked;
 
         let forecast = forecast.filter(|forecast| {
             !has_observations || node.is_collected() || forecast.outcome >= StartupOutcome::Standalone
@@ -570,14 +566,14 @@ fn add_forecasts(document: &mut Document, nodes: &[NodeConfig], findings: &[Chec
         let is_malformed = node.configuration.problems.iter().any(|problem| problem.fatal);
         let is_not_galera = forecast.as_ref().is_some_and(|forecast| forecast.outcome == StartupOutcome::NotGalera);
         if is_unchecked && !is_malformed && !is_not_galera {
-            document.missing_evidence.push(MissingEvidence {
+            report.missing.push(MissingEvidence {
                 what: printable(format!("the Galera settings of {}", node.name).as_bytes()),
                 why: "these files do not enable Galera, so the cluster settings were not checked".to_owned(),
             });
         }
-        document.startup.extend(forecast);
+        report.startup.extend(forecast);
     }
-    document.startup.sort_by_key(|forecast| Reverse(forecast.outcome));
+    report.startup.sort_by_key(|forecast| Reverse(forecast.outcome));
 }
 
 /// Returns the entry for the document's list of inputs.

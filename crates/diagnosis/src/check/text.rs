@@ -1,7 +1,7 @@
 //! Converts the result of a check into a [`Finding`], and writes its text.
 
 use galera_rca_document::printable::printable;
-use galera_rca_document::{Diagnosis, Effect, Evidence, EvidenceRole, Source, run_on_label};
+use galera_rca_document::{Effect, Evidence, EvidenceRole, Source, run_on_label};
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::ids::LogId;
 use galera_rca_rules::command::platform::Platform;
@@ -12,7 +12,7 @@ use galera_rca_rules::tag::Tag;
 use super::CheckFinding;
 use crate::finding::{Finding, FindingText, ObservedFault, Scope};
 use crate::write::commands::checks::{CommandTarget, Placeholders, TargetNode};
-use crate::write::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
+use crate::write::description::{Description, MAX_EVIDENCE_LINES, Template};
 use galera_rca_readiness::CitedFileLine;
 use galera_rca_readiness::finding::fix_text;
 use galera_rca_text::node_id::NodeId;
@@ -83,15 +83,14 @@ struct CheckText {
 }
 
 impl FindingText for CheckText {
-    fn write(&self, observed: ObservedFault) -> Diagnosis {
-        let ConfigCheck { id, title, category, cause, why, impact, verify, sources, .. } = self.check;
+    fn describe(&self, observed: &ObservedFault) -> Description {
+        let ConfigCheck { title, category, cause, why, impact, verify, sources, .. } = self.check;
         let (alternatives, remedy) = (&[], &[self.check.remedy()]);
         let tags = &self.check.known_tags();
-        let template =
-            DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
-        let mut diagnosis = build_diagnosis(&template, observed, &self.values);
+        let template = Template { title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
+        let mut text = template.fill(observed, &self.values);
 
-        if let Some(fix) = diagnosis.remedy.first_mut() {
+        if let Some(fix) = text.remedy.first_mut() {
             fix.paste = fix_text(self.check, &self.values);
             fix.example.extend(self.values.example.map(str::to_owned));
             if let Some(obstacle) = &self.values.obstacle {
@@ -100,11 +99,11 @@ impl FindingText for CheckText {
         }
 
         for (index, repair) in self.values.preparations.iter().enumerate() {
-            let Some(mut step) = diagnosis.remedy.last().cloned() else { break };
+            let Some(mut step) = text.remedy.last().cloned() else { break };
             step.set_repair(repair.clone());
-            diagnosis.remedy.insert(index, step);
+            text.remedy.insert(index, step);
         }
-        diagnosis
+        text
     }
 }
 

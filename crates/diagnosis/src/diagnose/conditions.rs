@@ -8,16 +8,16 @@ use std::collections::BTreeSet;
 
 use galera_rca_document::check::CheckSpec;
 use galera_rca_document::node_id::{NodeId, NodeList};
-use galera_rca_document::{CheckOutcome, CheckResult, DecidedAlternative, Diagnosis, RemedyStep, Source};
+use galera_rca_document::{CheckOutcome, CheckResult, Source};
 use galera_rca_readiness::Readiness;
 use galera_rca_readiness::conditions::{BoundCondition, Circumstances, Decision, ExaminedNode, ServerState};
-use galera_rca_rules::schema::{RemedyKind, Risk, Role};
+use galera_rca_rules::schema::Role;
 use galera_rca_rules::tables::Decider;
 use galera_rca_text::printable::sanitize;
 
 use super::effect::ClusterEffects;
 use crate::finding::{Finding, RuleConditions};
-use crate::group::faults::{Answers, Fault};
+use crate::group::faults::Fault;
 use crate::verify::{Verification, describe_remote, members, target_nodes};
 
 /// Minimum confidence of a fault that a check has confirmed.
@@ -229,51 +229,6 @@ fn combine(answers: &[(CheckSpec, CheckOutcome)]) -> Option<CheckOutcome> {
         let (_, answer) = answers.iter().find(|(spec, answer)| spec.is_decisive() && answer.result == result)?;
         Some(to_outcome(result, answer.why.clone()))
     })
-}
-
-impl Answers {
-    /// Gives the checks of `diagnosis` their results, and settles its alternatives. If one of those is the cause, it
-    /// replaces the text and the repair of the usual one.
-    pub(super) fn write(&self, diagnosis: &mut Diagnosis) {
-        let find = |answers: &[(CheckSpec, CheckOutcome)], spec: &CheckSpec| {
-            answers.iter().find(|(own, _)| own.is_same_check(spec)).map(|(_, answer)| answer.clone())
-        };
-        for check in &mut diagnosis.verify {
-            check.answer = find(&self.checks, &check.spec);
-        }
-
-        for alternative in std::mem::take(&mut diagnosis.alternatives) {
-            let is_chosen = self.chosen.as_ref().is_some_and(|chosen| chosen.is_same_check(&alternative.spec));
-            match (&alternative.spec.condition, find(&self.alternatives, &alternative.spec)) {
-                (Some(condition), _) if is_chosen => adopt(diagnosis, condition, alternative.cause, alternative.repair),
-                (
-                    _,
-                    Some(CheckOutcome {
-                        result: result @ (CheckResult::Confirmed | CheckResult::Refuted), why, ..
-                    }),
-                ) if alternative.repair.is_empty() || result == CheckResult::Refuted => {
-                    let holds = result == CheckResult::Confirmed;
-                    diagnosis.settled.push(DecidedAlternative { cause: alternative.cause, holds, why });
-                }
-                _ => diagnosis.alternatives.push(alternative),
-            }
-        }
-    }
-}
-
-/// Makes an alternative the cause of `diagnosis`. `own_repair` is empty unless the rule has a remedy for it.
-fn adopt(diagnosis: &mut Diagnosis, condition: &BoundCondition, cause: String, own_repair: String) {
-    let definition = condition.definition();
-    let nodes = diagnosis.node.to_string();
-    let fill = |text: &Option<String>| text.as_deref().unwrap_or_default().replace("{node}", &nodes);
-    diagnosis.title = fill(&definition.title);
-    diagnosis.replace_cause(cause);
-    diagnosis.why = format!("The same message is logged if this is not true: {}", definition.requirement);
-
-    let own = diagnosis.remedy.iter().find(|remedy| remedy.step == own_repair).cloned();
-    let repair = own.unwrap_or_else(|| RemedyStep::new(RemedyKind::Fix, Risk::Low, fill(&definition.repair)));
-    diagnosis.remedy.retain(|remedy| remedy.kind == RemedyKind::Rebuild);
-    diagnosis.remedy.insert(0, RemedyStep { kind: RemedyKind::Fix, ..repair });
 }
 
 #[cfg(test)]

@@ -19,10 +19,10 @@ use galera_rca_text::node_id::NodeId;
 
 use crate::finding::Finding;
 use crate::group::faults::Fault;
-use crate::inputs::{Detail, ReadSummary};
+use crate::inputs::{AnalysisInputs, Detail, ReadSummary};
 
 /// What is wrong with the cluster at the end of the evidence, according to the model.
-pub(super) struct ClusterEffects<'a> {
+pub(crate) struct ClusterEffects<'a> {
     pub model: &'a ClusterModel<'a>,
     pub incidents: &'a Incidents<'a>,
     pub read: ReadSummary,
@@ -46,7 +46,7 @@ pub(super) struct ClusterEffects<'a> {
 
 impl<'a> ClusterEffects<'a> {
     /// Queries the model. `without` names the members that were removed on purpose.
-    pub(super) fn new(
+    pub(crate) fn new(
         model: &'a ClusterModel<'a>,
         incidents: &'a Incidents<'a>,
         read: ReadSummary,
@@ -79,6 +79,25 @@ impl<'a> ClusterEffects<'a> {
             last_of_down_cluster,
             without,
         }
+    }
+
+    /// Queries the model for an analysis of `inputs`.
+    pub(crate) fn of_inputs(
+        model: &'a ClusterModel<'a>,
+        incidents: &'a Incidents<'a>,
+        inputs: &AnalysisInputs<'a>,
+    ) -> Self {
+        let is_configuration_check = inputs.nodes.files.options.forecasts_startup;
+        let effects = Self {
+            detail: inputs.detail,
+            configurations: &inputs.nodes.configurations,
+            is_configuration_check,
+            ..Self::new(model, incidents, inputs.read, &inputs.options.without)
+        };
+        if is_configuration_check && model.is_before_first_bootstrap() {
+            return Self { is_preflight: true, last_of_down_cluster: None, failing: BTreeMap::new(), ..effects };
+        }
+        effects
     }
 
     /// Sets the effect of each open fault, and adjusts its severity to match. Returns whether the cluster has a failure,
@@ -116,7 +135,7 @@ impl<'a> ClusterEffects<'a> {
     }
 
     /// Returns whether a fault is advice on the configuration for which the user has not asked. It sets no verdict.
-    pub(super) fn is_only_suggestion(&self, fault: &Fault<'_>) -> bool {
+    pub(crate) fn is_only_suggestion(&self, fault: &Fault<'_>) -> bool {
         fault.root.scope.is_advice && !self.is_configuration_check
     }
 

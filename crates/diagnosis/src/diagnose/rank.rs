@@ -4,10 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
-use galera_rca_document::explanation::FaultKind;
 use galera_rca_document::node_id::NodeList;
 use galera_rca_document::{CheckResult, Effect, Source};
-use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::thresholds::{CLOCK_SKEW, INCIDENT_GAP};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
@@ -15,13 +13,13 @@ use galera_rca_rules::tables::{StartupOutcome, config_check};
 use galera_rca_rules::tag::Tag;
 
 use super::effect::ClusterEffects;
-use super::explanation::{has_killed_all_reporters, kind_of};
+use super::kind::{FaultKind, has_killed_all_reporters};
 use crate::finding::Finding;
 use crate::group::faults::Fault;
 
 /// The position of a fault among the others. A smaller key ranks first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct RankKey {
+struct RankKey {
     is_refuted: bool,
     urgency: Urgency,
     effect: Reverse<Option<Effect>>,
@@ -95,13 +93,13 @@ enum OutagePart {
 
 impl OutagePart {
     /// Returns the part that a fault can have. `down_since` is the start of the open outage of the whole cluster.
-    fn of(fault: &Fault<'_>, model: &ClusterModel<'_>, down_since: Option<NaiveDateTime>) -> Option<Self> {
+    fn of(fault: &Fault<'_>, down_since: Option<NaiveDateTime>) -> Option<Self> {
         let root = &fault.root;
         if !matches!(fault.effect, Some(Effect::MemberOut | Effect::ClusterDown)) || fault.is_refuted() {
             return None;
         }
 
-        let kind = kind_of(fault, model);
+        let kind = fault.kind;
         if kind == FaultKind::State && (root.source != Source::Model || fault.effect == Some(Effect::ClusterDown)) {
             return Some(Self::State);
         }
@@ -118,7 +116,7 @@ impl OutagePart {
     /// Returns the part of each fault. All are `None` unless there is both a state and a fault behind it.
     fn of_all(faults: &[Fault<'_>], cluster: &ClusterEffects<'_>) -> Vec<Option<Self>> {
         let down_since = cluster.last_of_down_cluster.and_then(|last| last.open_outage()?.start.at);
-        let mut parts = Vec::from_iter(faults.iter().map(|fault| Self::of(fault, cluster.model, down_since)));
+        let mut parts = Vec::from_iter(faults.iter().map(|fault| Self::of(fault, down_since)));
         let with_part =
             |part| faults.iter().zip(&parts).filter(move |(_, own)| **own == Some(part)).map(|(fault, _)| &fault.root);
 
@@ -180,7 +178,7 @@ impl Urgency {
 
 impl RankKey {
     /// Returns why this key precedes `next`, as a clause that names the first field in which they differ.
-    pub(super) fn reason_before(&self, next: &Self) -> String {
+    fn reason_before(&self, next: &Self) -> String {
         if self.is_refuted == next.is_refuted && self.urgency != next.urgency {
             return format!("{} precedes {}", self.urgency.describe(), next.urgency.describe());
         }
@@ -334,13 +332,34 @@ fn worst_effect_of(wanted: OutagePart, effects: &[Option<Effect>], parts: &[Opti
     parts.iter().zip(effects).filter(|(part, _)| **part == Some(wanted)).filter_map(|(_, effect)| *effect).max()
 }
 
-/// Returns the faults in rank order, each with its key.
-pub(super) fn rank<'a>(faults: Vec<Fault<'a>>, cluster: &ClusterEffects<'_>) -> Vec<(RankKey, Fault<'a>)> {
+/// Returns the faults in rank order, and a sentence for each that says why it has its rank.
+pub(super) fn rank<'a>(faults: Vec<Fault<'a>>, cluster: &ClusterEffects<'_>) -> (Vec<Fault<'a>>, Vec<String>) {
     let context = RankContext::new(&faults, cluster);
     let keys = Vec::from_iter((0..faults.len()).map(|index| rank_key(index, &context)));
     let mut ranked = Vec::from_iter(keys.into_iter().zip(faults));
     ranked.sort_by(|(left, _), (right, _)| left.cmp(right));
-    ranked
+    let reasons = explain_ranks(&ranked);
+    (ranked.into_iter().map(|(_, fault)| fault).collect(), reasons)
+}
+
+fn explain_ranks(ranked: &[(RankKey, Fault<'_>)]) -> Vec<String> {
+    if ranked.len() == 1 {
+        return vec!["It is the only diagnosis.".to_owned()];
+    }
+
+    let mut reasons = Vec::new();
+    for (pair, rank) in ranked.windows(2).zip(1..) {
+        let [(key, fault), (next_key, next)] = pair else { continue };
+        let (rule, next_rule) = (fault.root.rule, next.root.rule);
+        let reason = key.reason_before(next_key);
+        tracing::info!("rank {rank} {rule} precedes rank {} {next_rule}: {reason}", rank + 1);
+
+        if rank == 1 {
+            reasons.push(format!("It ranks above {next_rule} because {reason}."));
+        }
+        reasons.push(format!("It ranks below {rule} because {reason}."));
+    }
+    reasons
 }
 
 /// Returns the effect by which a fault ranks. A symptom in the logs does not overtake the causes that precede it in its

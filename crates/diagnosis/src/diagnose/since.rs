@@ -8,21 +8,22 @@ use std::collections::BTreeSet;
 use chrono::NaiveDateTime;
 use galera_rca_document::data::{DataAnswer, DataStatement};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Document, Source, Verdict};
+use galera_rca_document::{Source, Verdict};
 use galera_rca_model::thresholds::INCIDENT_GAP;
 use galera_rca_rules::schema::{ResolvedBy, Severity};
 
 use super::effect::ClusterEffects;
-use super::incidents::ListedIncident;
+use crate::answer::incidents::{IncidentHistory, ListedIncident};
 use crate::finding::Finding;
 use crate::group::faults::Fault;
 use crate::inputs::ReadSummary;
+use crate::situation::Situation;
 use crate::write::summary::collect_unexplained;
 
 /// Removes the incidents, faults and unknown messages that were over before the time range. An incident that reaches into
 /// the range stays complete.
 pub(super) fn hide_faults(
-    document: &mut Document,
+    situation: &mut Situation,
     listed: &mut Vec<ListedIncident<'_>>,
     faults: &mut Vec<Fault<'_>>,
     effects: &ClusterEffects<'_>,
@@ -30,7 +31,7 @@ pub(super) fn hide_faults(
     let Some(since) = effects.read.since else { return };
     let has_failure = faults.iter().any(|fault| fault.effect.is_some());
     // A server that is down logs nothing, so a range without lines does not make its failure unknown.
-    document.coverage.has_server_data |= has_failure;
+    situation.coverage.has_server_data |= has_failure;
 
     hide_incidents(listed, faults, since);
 
@@ -39,13 +40,13 @@ pub(super) fn hide_faults(
         // The plan for a failure also repairs the open warnings.
         let is_needed = root.is_open() && root.severity >= Severity::Warning && (has_failure || is_lasting(root));
         let is_in_shown_incident = root.scope.incident.is_some_and(|id| shown.contains(&id));
-        reaches(root, since) || (document.coverage.has_server_data && (is_needed || is_in_shown_incident))
+        reaches(root, since) || (situation.coverage.has_server_data && (is_needed || is_in_shown_incident))
     });
 
     // An unknown error shortly before an open failure may be its cause.
     let open_since = listed.iter().filter(|incident| has_failure && incident.is_open).find_map(|open| open.from);
     let start = open_since.map_or(since, |from| since.min(from - INCIDENT_GAP));
-    document.unexplained = collect_unexplained(effects.model.logs(), Some(start));
+    situation.unexplained = collect_unexplained(effects.model.logs(), Some(start));
 }
 
 /// Removes the incidents that were over before `since` and have no fault that reaches it, and numbers the others again.
@@ -84,12 +85,12 @@ fn is_lasting(finding: &Finding<'_>) -> bool {
 
 /// Removes the history that precedes both the time range and the listed incidents. The losses of data in that period are
 /// removed too, unless a failure is open.
-pub(super) fn hide_history(document: &mut Document, read: ReadSummary) {
+pub(crate) fn hide_history(history: &mut IncidentHistory, verdict: Verdict, read: ReadSummary) {
     let Some(since) = read.since.map(ReportTimestamp::from) else { return };
-    let start = document.incidents.iter().filter_map(|incident| incident.from).fold(since, Ord::min);
-    document.history.restrict(Some(start), None);
+    let start = history.incidents.iter().filter_map(|incident| incident.from).fold(since, Ord::min);
+    history.cluster.restrict(Some(start), None);
 
-    let Some(report) = document.data.as_mut().filter(|_| document.verdict != Verdict::Failure) else { return };
+    let Some(report) = history.data.as_mut().filter(|_| verdict != Verdict::Failure) else { return };
     let is_earlier_loss = |statement: &DataStatement| {
         matches!(statement.answer, DataAnswer::Lost | DataAnswer::MayBeLost)
             && statement.evidence.last().and_then(|line| line.at).is_some_and(|at| at < start)
@@ -97,6 +98,6 @@ pub(super) fn hide_history(document: &mut Document, read: ReadSummary) {
     report.statements.retain(|statement| !is_earlier_loss(statement));
     match report.statements.iter().map(|statement| statement.answer).min() {
         Some(answer) => report.answer = answer,
-        None => document.data = None,
+        None => history.data = None,
     }
 }

@@ -2,7 +2,7 @@
 
 use galera_rca_document::node_status::{Answer, NodeStatus};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Document, Effect, Source};
+use galera_rca_document::{Effect, InputSummary, Source};
 use galera_rca_model::cluster::data_history::{DataAnswer, NodeData, Reason};
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::cluster::replaced_data::OlderData;
@@ -17,6 +17,7 @@ use galera_rca_rules::schema::{Role, Severity};
 use super::effect::ClusterEffects;
 use crate::check::CheckFinding;
 use crate::group::faults::Fault;
+use crate::situation::Situation;
 use crate::write::coverage::describe_lost_tail;
 use crate::write::history::log_position;
 use crate::write::quorum::with_loss_of;
@@ -27,12 +28,12 @@ use galera_rca_text::prose::format_name_list;
 
 /// The highest confidence of a diagnosis that reports only an effect, because its real cause is not in the evidence. It
 /// does not apply to members that were shut down cleanly.
-pub(super) const UNEXPLAINED_CONFIDENCE: f64 = 0.7;
+pub(crate) const UNEXPLAINED_CONFIDENCE: f64 = 0.7;
 
 /// Says why a member is still a failure after `galera-rca verify` has ruled out the cause in the logs.
 const REFUTED_CAUSE: &str = "The cause in the logs was ruled out, but only a successful start would prove a repair.";
 
-/// A failing member, and its state as the document reports it.
+/// A failing member, and its state as reports show it.
 #[derive(Clone, Copy)]
 struct FailingMember<'a> {
     node: &'a NodeHistory<'a>,
@@ -40,12 +41,12 @@ struct FailingMember<'a> {
 }
 
 /// Returns a fault for an outage of the whole cluster, and for each group of failing members in the same state, unless
-/// one of `faults` explains it. `document` supplies the states of the nodes.
-pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], document: &Document) -> Vec<Fault<'a>> {
+/// one of `faults` explains it. `situation` supplies the states of the nodes.
+pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], situation: &Situation) -> Vec<Fault<'a>> {
     // The catalogs are those of members, and say nothing about an outage.
     let with_effect = faults.iter().filter(|fault| fault.effect.is_some() && fault.root.source != Source::Compare);
     let (refuted, failures): (Vec<_>, Vec<_>) = with_effect.partition(|fault| fault.is_refuted());
-    let members = failing_members(&refuted, effects, document);
+    let members = failing_members(&refuted, effects, situation);
 
     let is_outage_explained = failures.iter().any(|fault| fault.effect >= Some(Effect::ClusterDown));
     let is_cluster_reported = effects.last_of_down_cluster.is_some() && !is_outage_explained;
@@ -54,13 +55,13 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
     if is_cluster_reported {
         result.extend(cluster_outage_fault(&members, &failures, effects));
     }
-    result.extend(replaced_data_faults(&failures, effects, document));
+    result.extend(replaced_data_faults(&failures, effects, situation));
     result.extend(members.iter().filter_map(|member| masked_unit_fault(*member, effects)));
-    result.extend(retried_transfer_faults(&failures, effects, document));
-    result.extend(differing_data_fault(&failures, effects, document));
+    result.extend(retried_transfer_faults(&failures, effects, situation));
+    result.extend(differing_data_fault(&failures, effects, situation));
     if !is_cluster_reported {
         let groups = group_unexplained_members(&members, &failures, effects);
-        result.extend(member_outage_faults(&groups, &refuted, effects, document));
+        result.extend(member_outage_faults(&groups, &refuted, effects, situation));
     }
     result
 }
@@ -69,10 +70,10 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
 fn failing_members<'a>(
     refuted: &[&Fault<'_>],
     effects: &'a ClusterEffects<'a>,
-    document: &'a Document,
+    situation: &'a Situation,
 ) -> Vec<FailingMember<'a>> {
     let mut members = Vec::new();
-    for status in &document.now {
+    for status in &situation.now {
         // Only a return to service ends an outage, whatever has become of its cause.
         let has_refuted_cause = refuted.iter().any(|fault| fault.root.scope.nodes_out.contains(&status.node));
         let nodes = if has_refuted_cause { &effects.nodes } else { &effects.failing };
@@ -81,9 +82,9 @@ fn failing_members<'a>(
     members
 }
 
-/// Returns the state that `document` reports for `node`.
-fn status_of<'d>(document: &'d Document, node: &NodeId) -> Option<&'d NodeStatus> {
-    document.now.iter().find(|status| status.node == *node)
+/// Returns the state that `situation` reports for `node`.
+fn status_of<'d>(situation: &'d Situation, node: &NodeId) -> Option<&'d NodeStatus> {
+    situation.now.iter().find(|status| status.node == *node)
 }
 
 /// Returns the fault for the outage of the whole cluster. It reports the unnoticed deaths for which none of `failures`
@@ -106,11 +107,11 @@ fn cluster_outage_fault<'a>(
 fn replaced_data_faults<'a>(
     failures: &[&Fault<'_>],
     effects: &ClusterEffects<'a>,
-    document: &Document,
+    situation: &Situation,
 ) -> Vec<Fault<'a>> {
     let mut faults = Vec::new();
     for node in effects.model.nodes() {
-        let Some(status) = status_of(document, &node.id()) else { continue };
+        let Some(status) = status_of(situation, &node.id()) else { continue };
 
         // In logs alone, a server that is stopped or has only begun to wait is not failing, but it must not be
         // bootstrapped.
@@ -137,11 +138,11 @@ fn masked_unit_fault<'a>(member: FailingMember<'_>, effects: &ClusterEffects<'a>
 fn retried_transfer_faults<'a>(
     failures: &[&Fault<'_>],
     effects: &ClusterEffects<'a>,
-    document: &Document,
+    situation: &Situation,
 ) -> Vec<Fault<'a>> {
     let mut faults = Vec::new();
     for retry in effects.model.retried_transfers() {
-        let Some(status) = status_of(document, &retry.joiner.id()) else { continue };
+        let Some(status) = status_of(situation, &retry.joiner.id()) else { continue };
         if failures.iter().any(|fault| fault.root.scope.nodes_out.contains(&status.node)) {
             continue;
         }
@@ -157,13 +158,13 @@ fn retried_transfer_faults<'a>(
 fn differing_data_fault<'a>(
     failures: &[&Fault<'_>],
     effects: &ClusterEffects<'a>,
-    document: &Document,
+    situation: &Situation,
 ) -> Option<Fault<'a>> {
     if failures.iter().any(|fault| fault.effect == Some(Effect::DataAtRisk)) {
         return None;
     }
 
-    let differing = members_that_may_differ(effects.model, document);
+    let differing = members_that_may_differ(effects.model, situation);
     let check = finding_for("members-may-differ", &differing, effects.model).with_text("node", list_names(&differing));
     to_fault(check, Effect::DataAtRisk, &differing, effects)
 }
@@ -194,7 +195,7 @@ fn member_outage_faults<'a>(
     groups: &[Vec<FailingMember<'_>>],
     refuted: &[&Fault<'_>],
     effects: &ClusterEffects<'a>,
-    document: &Document,
+    situation: &Situation,
 ) -> Vec<Fault<'a>> {
     let is_any_own_log = groups.iter().flatten().any(|member| member.node.log.is_some());
 
@@ -215,7 +216,7 @@ fn member_outage_faults<'a>(
         let unexplained = if has_refuted_cause { REFUTED_CAUSE } else { describe_missing_cause(group) };
         let check = finding_for("member-out-of-service", group, effects.model)
             .with_text("node", list_names(group))
-            .with_text("state", describe_state(group, document.end_time()))
+            .with_text("state", describe_state(group, InputSummary::latest_time(&situation.inputs)))
             .with_text("unexplained", unexplained);
         faults.extend(to_fault(check, Effect::MemberOut, group, effects));
     }
@@ -278,7 +279,7 @@ fn describe_replaced_data(node: &NodeHistory<'_>, model: &ClusterModel<'_>) -> O
 }
 
 /// Returns the nodes that are in service although the history of the data says that their rows may differ.
-fn members_that_may_differ<'a>(model: &'a ClusterModel<'a>, document: &'a Document) -> Vec<FailingMember<'a>> {
+fn members_that_may_differ<'a>(model: &'a ClusterModel<'a>, situation: &'a Situation) -> Vec<FailingMember<'a>> {
     let mut members = Vec::new();
     for (cluster, history) in model.data_histories() {
         let is_unverified = |data: &&NodeData| {
@@ -286,7 +287,7 @@ fn members_that_may_differ<'a>(model: &'a ClusterModel<'a>, document: &'a Docume
                 && data.divergence().is_some_and(|known| known.reason == Reason::NoPosition)
         };
         for data in history.nodes.iter().filter(is_unverified) {
-            let status = status_of(document, &NodeId::new(&data.name));
+            let status = status_of(situation, &NodeId::new(&data.name));
             members.extend(
                 model.node(*cluster, &data.name).zip(status).map(|(node, status)| FailingMember { node, status }),
             );

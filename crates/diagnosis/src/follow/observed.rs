@@ -464,8 +464,8 @@ impl<'a> Observer<'a> {
         let mut latest = None;
         for diagnosis in diagnoses.iter().filter(|found| !is_live(found)) {
             // The period of a resolved fault ends with its resolution, and not with a line of its own.
-            latest =
-                latest.max(diagnosis.latest.map(|(first, last)| if diagnosis.is_resolved() { first } else { last }));
+            latest = latest
+                .max(diagnosis.latest.map(|own| if diagnosis.is_resolved() { own.from } else { own.to }.instant()));
         }
         let Some(incident) = incident else { return latest };
         for outage in &incident.outages {
@@ -481,7 +481,7 @@ impl<'a> Observer<'a> {
             title: found.title.clone(),
             is_root,
             is_warning: found.severity < Severity::Error,
-            doubtful_until: found.latest.map(|(first, _)| first + self.absence_wait(found)),
+            doubtful_until: found.latest.map(|own| own.from.instant() + self.absence_wait(found)),
         };
 
         let mut causes = Vec::new();
@@ -530,7 +530,7 @@ impl<'a> Observer<'a> {
             effect,
             nodes_out,
             nodes_missing: Vec::new(),
-            cluster: root.and_then(|root| root.cluster.clone()).or(Some(cluster)).filter(|name| !name.is_empty()),
+            cluster: root.map(|root| root.cluster.clone()).or(Some(cluster)).filter(|name| !name.is_empty()),
             title: summarized.map_or_else(|| text(|root| &root.title), |incident| incident.title.clone()),
             cause: cause.unwrap_or_else(|| text(|root| &root.cause)),
             diagnosis_id: text(|root| &root.id),
@@ -571,7 +571,9 @@ impl<'a> Observer<'a> {
         let check = if is_headline { self.document.next_check() } else { lead.and_then(Diagnosis::next_check) };
         let fix = match lead {
             Some(_) if is_headline && level == Level::Failure => self.document.fix.as_ref(),
-            Some(lead) if level == Level::Failure || status.effect != Impact::ClusterDown => lead.fix.as_ref(),
+            Some(lead) if level == Level::Failure || status.effect != Impact::ClusterDown => {
+                self.document.recovery.fix_by_rank.get(&lead.rank)
+            }
             _ => self.next_step.filter(|_| status.effect >= Impact::NodeOut),
         };
 

@@ -12,13 +12,20 @@ use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, Effect, Evidence, Resolution, Source};
 use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
-use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
+use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Requirement, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{Handshake, Proof, config_check};
 use galera_rca_rules::tag::Tag;
 
 use super::consequences::fold_consequences;
+use crate::diagnose::kind::FaultKind;
 use crate::finding::Finding;
+
+/// The highest confidence in a fault that its checks have refuted.
+const REFUTED_CONFIDENCE: f64 = 0.01;
+
+/// The highest confidence in a fault beside an error that no rule knows.
+const DOUBTED_CONFIDENCE: f64 = 0.6;
 
 /// A root finding with the findings of other sources that belong to it. It becomes one diagnosis.
 pub(crate) struct Fault<'a> {
@@ -42,6 +49,21 @@ pub(crate) struct Fault<'a> {
     pub is_overruled: bool,
     /// Whether another fault has caused it. It then gets no repair, but the data that it has changed is still restored.
     pub is_consequence: bool,
+    /// Whether the failed operation of its node has an error that no rule knows, which may be the cause.
+    pub is_beside_unknown_error: bool,
+    pub kind: FaultKind,
+}
+
+/// Whose words state the cause of a fault.
+pub(crate) enum CauseSource<'f, 'a> {
+    /// Those of its root.
+    Rule,
+    /// Those of its confirmations. The rule lists what may be wrong, whereas they have seen what is, on each node.
+    Obstacles,
+    /// Those of a check that contradicts or completes the rule. It also has the nodes, the checks and the repair.
+    Check(&'f Finding<'a>),
+    /// Those of the rule's alternative with this check.
+    Alternative(&'f CheckSpec),
 }
 
 /// What the facts say about the checks and the alternatives of one fault.
@@ -68,6 +90,8 @@ impl<'a> Fault<'a> {
             missing_fact: None,
             is_overruled: false,
             is_consequence: false,
+            is_beside_unknown_error: false,
+            kind: FaultKind::default(),
         }
     }
 
@@ -93,6 +117,64 @@ impl<'a> Fault<'a> {
         // Other nodes may fail the same check.
         let same = self.confirmations.iter().filter(|check| check.rule == cause.rule);
         BTreeSet::from_iter(same.flat_map(Finding::nodes)).into_iter().collect()
+    }
+
+    /// Returns whether `node` is at fault, has observed the fault, or is named in its lines.
+    pub(crate) fn mentions(&self, node: &NodeId) -> bool {
+        let observed = &self.root.observed;
+        self.nodes().contains(node) || observed.observed_by.contains(node) || observed.peers.contains(node)
+    }
+
+    /// Returns false if [`Self::nodes`] have only observed the fault of a peer that the logs do not name.
+    pub(crate) fn are_nodes_known(&self) -> bool {
+        self.root.observed.node.is_some() || self.adopted_cause().is_some()
+    }
+
+    /// Returns the confidence, from 0 to 1 with two decimal places.
+    pub(crate) fn confidence(&self) -> f64 {
+        let limit = match (self.is_refuted(), self.is_beside_unknown_error) {
+            (true, _) => REFUTED_CONFIDENCE,
+            (false, true) => DOUBTED_CONFIDENCE,
+            (false, false) => 1.0,
+        };
+        (self.root.observed.confidence.min(limit) * 100.0).round() / 100.0
+    }
+
+    /// Returns the condition that the fault fails, with the option or file that it concerns.
+    pub(crate) fn fails(&self) -> Option<&Requirement> {
+        self.obstacle().map(|obstacle| &obstacle.fails).or(self.root.scope.fails.as_ref())
+    }
+
+    /// Returns whose words state the cause.
+    pub(crate) fn cause_source(&self) -> CauseSource<'_, 'a> {
+        if let Some(check) = self.adopted_cause() {
+            return CauseSource::Check(check);
+        }
+        if let Some(spec) = &self.answers.chosen {
+            return CauseSource::Alternative(spec);
+        }
+
+        let checks = &self.confirmations;
+        let is_confirmed_on = |node: &NodeId| checks.iter().any(|check| check.nodes().any(|own| own == node));
+        let are_all_obstacles = checks.iter().all(|check| self.is_proof(check) && check.scope.obstacle.is_some());
+        let is_only_one = checks.len() == 1 && self.root.nodes().count() == 1;
+        let covers_each_node = !checks.is_empty() && (is_only_one || self.root.nodes().all(is_confirmed_on));
+        if are_all_obstacles && covers_each_node && self.setting_behind_risk().is_none() {
+            CauseSource::Obstacles
+        } else {
+            CauseSource::Rule
+        }
+    }
+
+    /// Returns the confirmation that shows which setting has put the data at risk, unless it replaces the whole cause.
+    pub(crate) fn setting_behind_risk(&self) -> Option<&Finding<'a>> {
+        let concerns_data = self.effect == Some(Effect::DataAtRisk) || self.root.has_tag(Tag::Bootstrap);
+        self.confirmations.iter().find(|check| self.is_proof(check) && concerns_data && !self.is_overruled)
+    }
+
+    /// Returns whether a confirmation shows in the files why the fault is a failure.
+    fn is_proof(&self, check: &Finding<'_>) -> bool {
+        check.source == Source::Check && self.effect.is_some()
     }
 
     fn add_confirmation(&mut self, check: Finding<'a>) {

@@ -37,7 +37,7 @@ use crate::matching::resolution::{self, FaultScope};
 use crate::matching::rule_match::{RuleMatch, RuleMatchId};
 use crate::matching::series::Series;
 use crate::write::commands::checks::Placeholders;
-use crate::write::diagnosis::MAX_EVIDENCE_LINES;
+use crate::write::description::MAX_EVIDENCE_LINES;
 use crate::write::highlight;
 use crate::write::history::log_position;
 use crate::write::missing;

@@ -7,11 +7,9 @@
 //! | 3 | [`simultaneous`] | findings of the logs | what several nodes report about themselves at the same time |
 //! | 4 | [`faults`] | findings of all sources | those that describe the same fault |
 //! | 5 | [`consequences`] | faults | each open fault with the one that has caused it |
-//! | 6 | [`causes`] | the explanation and the plan | the reasons that describe one fault into the entries of CAUSE |
 //!
 //! All passes decide on typed values. A new relation belongs in one of them, and not in a further pass.
 
-pub(crate) mod causes;
 mod consequences;
 mod explained_matches;
 pub(crate) mod faults;

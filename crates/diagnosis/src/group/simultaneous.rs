@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::node_id::{NodeId, NodeList};
-use galera_rca_document::{Diagnosis, DiagnosisCheck, RemedyStep, Source};
+use galera_rca_document::{DiagnosisCheck, RemedyStep, Source};
 use galera_rca_log::parse::event::GaleraId;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::ClusterModel;
@@ -22,7 +22,7 @@ use crate::matching::series::Series;
 use crate::write::commands::checks::{Placeholders, build_alternative, build_checks};
 use crate::write::commands::remedy::for_several_nodes;
 use crate::write::crash;
-use crate::write::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
+use crate::write::description::{Description, MAX_EVIDENCE_LINES, Template};
 use crate::write::quorum::{QuorumAnswers, RuleLines};
 use crate::write::title::DiagnosisNodes;
 use crate::write::values::MatchPlaceholders;
@@ -225,23 +225,23 @@ struct LogText<'a> {
 }
 
 impl FindingText for LogText<'_> {
-    fn write(&self, observed: ObservedFault) -> Diagnosis {
-        let mut diagnosis = self.write_rule_text(observed);
-        self.answers.explain(&mut diagnosis, self.rule, &self.lines);
-        crash::explain(&mut diagnosis, self.rule, &self.lines, self.model);
+    fn describe(&self, observed: &ObservedFault) -> Description {
+        let mut text = self.write_rule_text(observed);
+        self.answers.explain(&mut text, observed, self.rule, &self.lines);
+        crash::explain(&mut text, self.rule, &self.lines, self.model);
 
         if let Some(Series { count, duration }) = self.series {
             let duration = format_seconds(duration.num_seconds());
-            diagnosis.title = format!("{} ({count} times in {duration})", diagnosis.title);
+            text.title = format!("{} ({count} times in {duration})", text.title);
             // The node is in service, so it needs neither a start nor new data.
-            diagnosis.remedy.retain(|remedy| !remedy.kind.is_left_to_planner(remedy.risk));
-            if diagnosis.remedy.iter().all(|remedy| remedy.kind == RemedyKind::Prevention) {
+            text.remedy.retain(|remedy| !remedy.kind.is_left_to_planner(remedy.risk));
+            if text.remedy.iter().all(|remedy| remedy.kind == RemedyKind::Prevention) {
                 let step = "Check the network links and the hosts at the times that galera-rca incidents lists.";
-                diagnosis.remedy.insert(0, RemedyStep::new(RemedyKind::Investigate, Risk::None, step.to_owned()));
+                text.remedy.insert(0, RemedyStep::new(RemedyKind::Investigate, Risk::None, step.to_owned()));
             }
-            diagnosis.verify.retain(|check| check.spec.source.template.reads_history);
+            text.verify.retain(|check| check.spec.source.template.reads_history);
         }
-        diagnosis
+        text
     }
 
     fn conditions(&self) -> RuleConditions {
@@ -264,32 +264,31 @@ impl FindingText for LogText<'_> {
 }
 
 impl LogText<'_> {
-    fn write_rule_text(&self, observed: ObservedFault) -> Diagnosis {
-        let Rule { id, title, area: category, alternatives, verify, remedy, sources, diagnosis: texts, .. } = self.rule;
+    fn write_rule_text(&self, observed: &ObservedFault) -> Description {
+        let Rule { title, area: category, alternatives, verify, remedy, sources, diagnosis: texts, .. } = self.rule;
         let (cause, why, impact) = (&texts.cause, &texts.why, &texts.impact);
         let tags = &Vec::from_iter(self.rule.known_tags());
         let shared = (!self.others.is_empty()).then(|| Vec::from_iter(remedy.iter().map(for_several_nodes)));
         let remedy = shared.as_ref().unwrap_or(remedy);
-        let template =
-            DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
+        let template = Template { title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
 
-        let mut diagnosis = build_diagnosis(&template, observed, &self.values);
-        diagnosis.maturity = self.maturity;
+        let mut text = template.fill(observed, &self.values);
+        text.maturity = self.maturity;
         for (node, values) in &self.others {
-            add_checks(&mut diagnosis.verify, node, build_checks(verify, values));
+            add_checks(&mut text.verify, node, build_checks(verify, values));
         }
 
         match texts.together.as_deref() {
-            Some(together) if !self.others.is_empty() => self.write_for_several_nodes(&mut diagnosis, together),
-            _ => self.name_nodes(&mut diagnosis),
+            Some(together) if !self.others.is_empty() => self.write_for_several_nodes(&mut text, observed, together),
+            _ => self.name_nodes(&mut text, observed),
         }
-        diagnosis
+        text
     }
 
     /// Replaces the title, the cause and the impact with the rule's texts for an event on several nodes. Only the
     /// values that all nodes share are filled in.
-    fn write_for_several_nodes(&self, diagnosis: &mut Diagnosis, together: &MultiNodeTexts) {
-        let names = format_name_list(&Vec::from_iter(diagnosis.node.iter()));
+    fn write_for_several_nodes(&self, text: &mut Description, observed: &ObservedFault, together: &MultiNodeTexts) {
+        let names = format_name_list(&Vec::from_iter(observed.nodes().iter()));
         let is_common =
             |name: &str, value: &_| self.others.iter().all(|(_, other)| other.get(name, None).as_ref() == Some(value));
         let lookup = |name: &str| match name {
@@ -297,27 +296,28 @@ impl LogText<'_> {
             _ => self.values.get(name, None).filter(|value| is_common(name, value)),
         };
 
-        diagnosis.title = fill::fill_text(&together.title, &lookup);
-        diagnosis.cause = fill::fill_text(&together.cause, &lookup);
-        diagnosis.impact = fill::fill_text(&together.impact, &lookup);
+        text.title = fill::fill_text(&together.title, &lookup);
+        text.cause = fill::fill_text(&together.cause, &lookup).into();
+        text.impact = fill::fill_text(&together.impact, &lookup);
 
         // The suspects are known only if the hosts have survived.
         if lookup("suspects").is_none() {
-            diagnosis.verify.sort_by_key(|check| !check.spec.is_first_if_together);
+            text.verify.sort_by_key(|check| !check.spec.is_first_if_together);
         }
     }
 
     /// Rewrites the title and the cause so that both name the nodes of the event.
-    fn name_nodes(&self, diagnosis: &mut Diagnosis) {
+    fn name_nodes(&self, text: &mut Description, observed: &ObservedFault) {
         let is_merged = !self.others.is_empty();
         let nodes = Vec::from_iter(self.node.iter().flat_map(NodeList::iter));
-        let also_on = diagnosis.node.iter().filter(|node| is_merged && !nodes.contains(node)).collect();
-        let observers = if is_merged { nodes.clone() } else { diagnosis.observed_by.iter().collect() };
+        let all = observed.nodes();
+        let also_on = all.iter().filter(|node| is_merged && !nodes.contains(node)).collect();
+        let observers = if is_merged { nodes.clone() } else { observed.observed_by.iter().collect() };
         let subject = DiagnosisNodes { nodes, observers, also_on };
 
         let render = |text: &str| self.values.render_text(text);
-        diagnosis.title = subject.title(&self.rule.title, render);
-        diagnosis.cause = subject.cause(&self.rule.diagnosis.cause, render);
+        text.title = subject.title(&self.rule.title, render);
+        text.cause = subject.cause(&self.rule.diagnosis.cause, render).into();
     }
 }
 

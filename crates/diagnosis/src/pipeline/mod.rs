@@ -5,45 +5,41 @@ mod comparison;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
-use galera_rca_document::{Document, ToolInfo};
+use galera_rca_document::Document;
+use galera_rca_document::assessment::Assessment;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::failed_operation::FailedOperation;
 use galera_rca_model::log::Log;
-use galera_rca_plan::bootstrap::BootstrapAdvice;
 use galera_rca_plan::from_model::Sources;
 use galera_rca_plan::{ClusterState, OperatorChoices};
+use galera_rca_readiness::Readiness;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_text::node_id::NodeId;
 
+use crate::answer::{Answer, LogAnalysis};
 use crate::check::node_files::{HostEnv, NodeFiles, UnknownHost};
 use crate::check::{NodeChecks, NodeEvidence};
-use crate::diagnose::Diagnosed;
+use crate::diagnose::effect::ClusterEffects;
+use crate::diagnose::settle;
+use crate::finding::Finding;
 use crate::inputs::{AnalysisInputs, AnalysisOptions};
 use crate::matching::causality::Causality;
+pub use crate::planning::PlanInputs;
+use crate::planning::Recovery;
 use crate::restart::{self, Objection};
-use crate::write::node_state::node_states;
-use crate::{diagnose, group, matching, planning};
-
-/// What the plan depends on besides the faults. The caller has the state files and the user's choices for it.
-#[derive(Debug, Default)]
-pub struct PlanInputs {
-    /// The state from which the plan starts, or `None` if no plan is wanted.
-    pub state: Option<ClusterState>,
-    /// The node that the state files select for a bootstrap, or why they select none.
-    pub bootstrap: Option<BootstrapAdvice>,
-}
+use crate::situation::Situation;
+use crate::write::document;
+use crate::{group, matching};
 
 /// Analyzes the logs of `model`, which stages 1 to 5 have built, together with `inputs`. Stage 10 renders the result.
 ///
 /// The model receives the exits that only rules recognize, and the live evidence. `plan_inputs` is called with that
-/// complete model and with the diagnosed document.
+/// complete model and with the faults that were found.
 pub fn analyze<'a>(
     table: &RuleTable,
     model: &mut ClusterModel<'a>,
     inputs: &AnalysisInputs<'a>,
-    plan_inputs: impl FnOnce(&Document, &ClusterModel<'_>) -> PlanInputs,
+    plan_inputs: impl FnOnce(&Assessment<'_>, &ClusterModel<'_>) -> PlanInputs,
 ) -> Document {
     let nodes = inputs.nodes;
 
@@ -57,22 +53,33 @@ pub fn analyze<'a>(
     let log_findings = group::group_matches(&causality, &matched.topology, &mut incidents);
 
     // Stage 7: check the nodes.
-    let mut document = diagnose::describe_cluster(table, model, &matched.exits, inputs.read);
     let checks = NodeChecks::new(nodes, model, inputs.keep);
-    let checked = checks.add_findings(log_findings, &failed_operations(table, model, inputs), model, &mut document);
+    let checked = checks.add_findings(log_findings, &failed_operations(table, model, inputs), model);
+    let situation =
+        Situation::of_logs(table, model, &matched.exits, inputs).with_checks(checked.files, &checks.stalls, inputs);
 
     // Stage 8: diagnose.
-    let mut diagnosed = diagnose::diagnose(document, checked, model, &incidents, inputs);
-    checks.request_snapshots(&mut diagnosed.document);
-    let (mut document, open) = diagnose::add_details(diagnosed, table, model, inputs);
+    let effects = ClusterEffects::of_inputs(model, &incidents, inputs);
+    let faults = settle(checked.findings, &checked.readiness, situation, &effects, Some(table), inputs.options);
+    let answer = Answer::new(faults, &effects, Some(LogAnalysis { table, inputs }));
 
     // Stage 9: plan the recovery.
-    let PlanInputs { state, bootstrap } = plan_inputs(&document, model);
-    document.bootstrap = bootstrap;
-    if let Some(state) = state {
-        planning::add_plan(&mut document, open, &state);
-    }
-    document
+    let recovery = Recovery::plan(&answer, plan_inputs(&answer.facts.assessment(), model));
+    document::write(answer, recovery)
+}
+
+/// Runs stages 8 and 9 on findings that no log rule has produced. `state` is that from which the plan starts.
+fn conclude_without_logs<'a>(
+    findings: Vec<Finding<'a>>,
+    readiness: &Readiness,
+    situation: Situation,
+    effects: &ClusterEffects<'a>,
+    options: &AnalysisOptions,
+    state: ClusterState,
+) -> Document {
+    let answer = Answer::new(settle(findings, readiness, situation, effects, None, options), effects, None);
+    let recovery = Recovery::plan(&answer, PlanInputs { state: Some(state), ..PlanInputs::default() });
+    document::write(answer, recovery)
 }
 
 /// Returns the failed starts and transfers whose errors can be joined with option files. Those describe the present, so
@@ -98,9 +105,8 @@ pub fn judge_restart<'a>(
     matching::match_rules(table, model, &nodes.observations, |_, _| false);
 
     let operations = failed_operations(table, model, &AnalysisInputs::new(nodes, options));
-    let mut document = Document::empty(ToolInfo::with_rules(0));
-    let (_, readiness) = nodes.files.check(nodes, &[], &operations, model, &mut document);
-    restart::objections(model, nodes, &readiness, node, options)
+    let checked = nodes.files.check(nodes, &[], &operations, model);
+    restart::objections(model, nodes, &checked.readiness, node, options)
 }
 
 /// Analyzes logs without other inputs.
@@ -111,7 +117,7 @@ pub fn analyze_logs(table: &RuleTable, logs: &[Log]) -> Document {
 
     analyze(table, &mut model, &AnalysisInputs::new(&nodes, &options), |_, model| PlanInputs {
         state: Some(state_from_model(model)),
-        bootstrap: None,
+        ..PlanInputs::default()
     })
 }
 
@@ -121,19 +127,13 @@ pub fn analyze_node_files(files: &NodeFiles, host_env: &dyn HostEnv, options: &A
     let nodes = NodeEvidence::new(files, &model, host_env);
     model.observe(&nodes.observations);
 
-    let mut document = Document::empty(ToolInfo::with_rules(0));
-    document.now = node_states(&model, &BTreeMap::new());
+    let (inputs, incidents) = (AnalysisInputs::new(&nodes, options), model.incidents());
     let checks = NodeChecks::new(&nodes, &model, None);
-    let checked = checks.add_findings(Vec::new(), &[], &model, &mut document);
+    let checked = checks.add_findings(Vec::new(), &[], &model);
+    let situation = Situation::without_logs(&model).with_checks(checked.files, &checks.stalls, &inputs);
 
-    let inputs = AnalysisInputs::new(&nodes, options);
-    let incidents = model.incidents();
-    let Diagnosed { mut document, open, .. } = diagnose::diagnose(document, checked, &model, &incidents, &inputs);
-    checks.request_snapshots(&mut document);
-    diagnose::add_headline(&mut document, &open, &model);
-
-    planning::add_plan(&mut document, open, &state_from_model(&model));
-    document
+    let effects = ClusterEffects::of_inputs(&model, &incidents, &inputs);
+    conclude_without_logs(checked.findings, &checked.readiness, situation, &effects, options, state_from_model(&model))
 }
 
 /// Returns the state that follows from the model alone, without a choice of the node to bootstrap.

@@ -1,11 +1,12 @@
-//! Writes the entries of CAUSE, which the last grouping pass has chosen as the typed values of this module.
+//! Writes the entries of CAUSE, which [`crate::answer::causes`] has chosen as the typed values of this module.
 
-use galera_rca_document::Diagnosis;
 use galera_rca_document::cause::Cause;
 use galera_rca_document::history::QuorumLoss;
 use galera_rca_document::incident::{Incident, KeyEvent};
 use galera_rca_document::node_id::NodeId;
 use galera_rca_text::prose::{capitalized, format_name_list};
+
+use super::description::CauseText;
 
 /// A [`Cause`] whose text is not yet written.
 #[derive(Default)]
@@ -21,10 +22,10 @@ pub(crate) struct CauseEntry<'d> {
 
 /// Something that an entry says after its events.
 pub(crate) enum Statement<'d> {
-    /// The cause of a diagnosis, with any arithmetic of a loss of quorum.
-    Fault(&'d Diagnosis),
-    /// The cause of a diagnosis for which the weights of the members do not matter.
-    FaultWithoutQuorumReason(&'d Diagnosis),
+    /// The cause of a fault, with any arithmetic of a loss of quorum.
+    Fault(&'d CauseText),
+    /// The cause of a fault for which the weights of the members do not matter.
+    FaultWithoutQuorumReason(&'d CauseText),
     /// The other nodes that have the fault of the previous statement.
     FurtherNodes(Vec<&'d NodeId>),
     /// The cause of an incident that has neither a fault nor a notable event.
@@ -38,7 +39,7 @@ pub(crate) enum Statement<'d> {
     /// The reason for a loss of quorum. The `related` faults have their own entries, which may give it too.
     QuorumLoss {
         loss: &'d QuorumLoss,
-        related: Vec<&'d Diagnosis>,
+        related: Vec<&'d CauseText>,
     },
     IdlePacemaker(IdlePacemaker<'d>),
 }
@@ -87,11 +88,17 @@ pub(crate) enum EventMeaning {
 }
 
 /// What the headline of an open failure adds about its causes.
-pub(crate) enum HeadlineEnding<'d> {
-    /// The only fault, if the headline is about its effect.
-    OnlyFault(&'d Diagnosis),
+#[derive(Clone)]
+pub(crate) enum HeadlineEnding {
+    UnknownCause,
+    /// Its fault is beside an error that no rule knows.
+    UnrecognizedError,
+    /// Its fault does not explain the failure of these nodes.
+    NoCauseFor(Vec<NodeId>),
+    /// The title of the only fault, if the headline is about its effect.
+    OnlyFault(String),
     /// The clause that says how an operation on packages has stopped these nodes.
-    PackageRestart(&'d str, Vec<NodeId>),
+    PackageRestart(String, Vec<NodeId>),
     FaultCount(usize),
 }
 
@@ -123,8 +130,8 @@ impl Statement<'_> {
     /// Returns the sentences, or `None` if they would repeat the `preceding` text or another entry.
     fn write(&self, preceding: &str) -> Option<String> {
         match self {
-            Self::Fault(fault) => Some(fault.cause.clone()),
-            Self::FaultWithoutQuorumReason(fault) => Some(fault.plain_cause.as_ref().unwrap_or(&fault.cause).clone()),
+            Self::Fault(fault) => Some(fault.complete()),
+            Self::FaultWithoutQuorumReason(fault) => Some(fault.without_quorum_reason()),
             Self::FurtherNodes(nodes) => {
                 let is_new = nodes.iter().any(|node| !preceding.contains(node.name()));
                 is_new.then(|| format!("This also concerns {}.", format_name_list(nodes)))
@@ -210,12 +217,15 @@ impl ListedEvent {
     }
 }
 
-impl HeadlineEnding<'_> {
+impl HeadlineEnding {
     /// Returns the text to append to the headline.
     pub(crate) fn write(self) -> String {
         match self {
-            Self::OnlyFault(fault) => format!(". {}", fault.title),
-            Self::PackageRestart(clause, nodes) => format!(". {} {}", capitalized(clause), format_name_list(&nodes)),
+            Self::UnknownCause => "; the cause is not known".to_owned(),
+            Self::UnrecognizedError => "; an unrecognized error may be the cause".to_owned(),
+            Self::NoCauseFor(nodes) => format!("; no cause is known for {}", format_name_list(&nodes)),
+            Self::OnlyFault(title) => format!(". {title}"),
+            Self::PackageRestart(clause, nodes) => format!(". {} {}", capitalized(&clause), format_name_list(&nodes)),
             Self::FaultCount(count) => format!(" ({count} faults)"),
         }
     }

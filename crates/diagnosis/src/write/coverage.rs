@@ -3,7 +3,7 @@
 use chrono::NaiveDateTime;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Document, MissingEvidence, Source};
+use galera_rca_document::{MissingEvidence, Source, Verdict};
 use galera_rca_model::cluster::coverage::Coverage;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::log::Log;
@@ -12,30 +12,35 @@ use galera_rca_model::thresholds::LATE_LOG_START;
 use galera_rca_rules::schema::Severity;
 
 use super::missing::{foreign_cluster_logs, misordered_logs, missing_member_logs, suppressed};
+use super::node_state::unfinished_joins;
+use crate::answer::Facts;
 
-/// Requests the logs and lines that could change the ranked diagnoses of `document`.
-pub(crate) fn missing_log_evidence(model: &ClusterModel<'_>, document: &Document) -> Vec<MissingEvidence> {
-    let (logs, coverage) = (model.logs(), model.coverage());
-    let first = document.diagnoses.iter().find(|diagnosis| matches!(diagnosis.source, Source::Log | Source::Model));
-    let first = first.filter(|first| first.severity >= Severity::Error || document.recovered);
-    let mut requests = first.map(|first| missing_member_logs(logs, first)).unwrap_or_default();
+/// Requests the logs and lines that could change the diagnoses or the verdict.
+pub(crate) fn missing_logs(model: &ClusterModel<'_>, facts: &Facts<'_>) -> Vec<MissingEvidence> {
+    let (logs, coverage, state) = (model.logs(), model.coverage(), facts.assessment());
+    let first = state.diagnoses.iter().find(|diagnosis| matches!(diagnosis.source, Source::Log | Source::Model));
+    let first = first.filter(|first| first.severity >= Severity::Error || state.recovered);
+    let of_members = |first| missing_member_logs(logs, first, &facts.fault_of(first).root.observed.peers);
+    let mut requests = first.map(of_members).unwrap_or_default();
     requests.extend(foreign_cluster_logs(logs));
     requests.extend(misordered_logs(logs));
     requests.extend(suppressed(logs, coverage));
     if let Some(first) = first.filter(|first| first.severity >= Severity::Error) {
-        let incident = document.incidents.iter().find(|incident| incident.diagnoses.contains(&first.rank));
-        let fault_start = incident.and_then(|incident| incident.from).map(ReportTimestamp::instant);
+        let fault_start = state.incident_of(first).and_then(|incident| incident.from).map(ReportTimestamp::instant);
         for (log, covered) in logs.iter().zip(coverage) {
             requests.extend(fault_start.and_then(|fault_start| late_start_gap(log, covered, fault_start)));
             // The state of a container or a unit shows whether its server has died.
             let is_observed = |node: &NodeHistory<'_>| node.live.container.is_some() || node.live.unit.is_some();
             if !model.nodes().any(|node| node.name == log.name() && is_observed(node)) {
-                requests.extend(early_end_gap(log, covered, &document.now));
+                requests.extend(early_end_gap(log, covered, state.now));
             }
         }
     }
     requests.extend(logs.iter().zip(coverage).flat_map(|(log, covered)| rotation_gaps(log, covered)));
     requests.extend(discarded_history(logs, coverage));
+    if state.verdict == Verdict::Unknown {
+        requests.extend(unfinished_joins(model));
+    }
     requests
 }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use chrono::NaiveDate;
 use galera_rca_document::crash::CrashSummary;
 use galera_rca_document::history::LogPosition;
-use galera_rca_document::{Diagnosis, Evidence, EvidenceRole, RemedyStep};
+use galera_rca_document::{Evidence, EvidenceRole, RemedyStep};
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_log::parse::version::Version;
 use galera_rca_log::quotation::Quotations;
@@ -21,6 +21,7 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::{printable, sanitize};
 use galera_rca_text::prose::format_name_list;
 
+use crate::write::description::Description;
 use crate::write::history::log_position;
 use crate::write::quorum::RuleLines;
 
@@ -41,8 +42,8 @@ struct DiagnosedCrash<'a> {
     is_unexplained: bool,
 }
 
-/// Completes the diagnosis of `rule`. `lines` are its matches, followed by their consequences.
-pub(crate) fn explain(diagnosis: &mut Diagnosis, rule: &Rule, lines: &[RuleLines<'_>], model: &ClusterModel<'_>) {
+/// Completes the `text` of `rule`. `lines` are its matches, followed by their consequences.
+pub(crate) fn explain(text: &mut Description, rule: &Rule, lines: &[RuleLines<'_>], model: &ClusterModel<'_>) {
     let logs = model.logs();
     let Some(last_match) = lines.iter().rfind(|lines| lines.rule.id == rule.id) else { return };
     let crash = latest_crash(rule, lines, logs);
@@ -55,7 +56,7 @@ pub(crate) fn explain(diagnosis: &mut Diagnosis, rule: &Rule, lines: &[RuleLines
     let version = crash.as_ref().and_then(|crash| crash.record.release.as_deref()).or(logged_version);
     let release = version.and_then(ProductRelease::of_server);
     if let Some(release) = release {
-        add_release_advice(diagnosis, release, log, crash.as_ref(), model);
+        add_release_advice(text, release, log, crash.as_ref(), model);
     }
 
     let Some(crash) = crash else { return };
@@ -63,28 +64,27 @@ pub(crate) fn explain(diagnosis: &mut Diagnosis, rule: &Rule, lines: &[RuleLines
         let first_line = last_match.span.first.position.line;
         let reports_only_signal = crash.record.signal.is_some_and(|(_, at)| at.line == first_line);
         if reports_only_signal && let Some(error) = &crash.record.error {
-            crash.cite_error(diagnosis, error);
+            crash.cite_error(text, error);
         }
         if crash.recurrence.is_loop {
-            diagnosis.title += &format!(" (crash loop, {})", crash.describe_count());
+            text.title += &format!(" (crash loop, {})", crash.describe_count());
         }
-        crash.add_remedies(diagnosis, model);
+        crash.add_remedies(text, model);
     }
 
-    diagnosis.crash = Some(Box::new(crash.summarize(release)));
+    text.crash = Some(Box::new(crash.summarize(release)));
 }
 
 /// Adds advice on the `release` of the server that wrote `log`, if a known defect matches or its crash is unexplained.
 fn add_release_advice(
-    diagnosis: &mut Diagnosis,
+    text: &mut Description,
     release: ProductRelease,
     log: &Log,
     crash: Option<&DiagnosedCrash<'_>>,
     model: &ClusterModel<'_>,
 ) {
     let node = log.node_id();
-    let cited =
-        diagnosis.evidence.iter().filter(|line| line.node.is_only(&node) && line.role == EvidenceRole::Decisive);
+    let cited = text.evidence.iter().filter(|line| line.node.is_only(&node) && line.role == EvidenceRole::Decisive);
     let messages = Vec::from_iter(cited.map(|line| line.text.as_bytes()));
     let defects = describe_defects(release, messages, crash.map(|crash| crash.record));
     let is_unexplained = crash.is_some_and(|crash| crash.is_unexplained);
@@ -97,7 +97,7 @@ fn add_release_advice(
     let ages = [Some(release), provider].into_iter().flatten().filter_map(describe_age);
 
     let sentences = Vec::from_iter(defects.into_iter().chain(maintenance).chain(ages));
-    diagnosis.release_advice = (!sentences.is_empty()).then(|| sentences.join(" "));
+    text.release_advice = (!sentences.is_empty()).then(|| sentences.join(" "));
 }
 
 /// Returns the latest crash of a server whose error, assertion, signal or first frame is among `lines`.
@@ -149,22 +149,23 @@ impl DiagnosedCrash<'_> {
     }
 
     /// Cites the error before the signal, for which no rule reports a failure. It comes first if it caused the signal.
-    fn cite_error(&self, diagnosis: &mut Diagnosis, error: &EvidenceLine) {
+    fn cite_error(&self, text: &mut Description, error: &EvidenceLine) {
         let LogPosition { input, line, time, .. } = log_position(self.log, error.position);
-        let (node, text) = (self.log.node_id().into(), printable(&error.text));
+        let (node, message) = (self.log.node_id().into(), printable(&error.text));
         let (note, deciding) = ("last error before the crash".to_owned(), String::new());
-        let evidence = Evidence { input, line, node, time, text, role: EvidenceRole::Supports, note, deciding };
+        let evidence =
+            Evidence { input, line, node, time, text: message, role: EvidenceRole::Supports, note, deciding };
         if self.record.is_caused_by_error() {
             let message = printable(parse_line_prefix(&error.text).map_or(&error.text, |prefix| prefix.message));
-            diagnosis.replace_cause(format!("The server on {} aborted after the error \"{message}\".", evidence.node));
-            diagnosis.evidence.insert(0, Evidence { role: EvidenceRole::Decisive, ..evidence });
+            text.cause = format!("The server on {} aborted after the error \"{message}\".", evidence.node).into();
+            text.evidence.insert(0, Evidence { role: EvidenceRole::Decisive, ..evidence });
         } else {
-            diagnosis.evidence.push(evidence);
+            text.evidence.push(evidence);
         }
     }
 
     /// Puts what keeps the crash from recurring before the start of the server, and adds what the vendor needs.
-    fn add_remedies(&self, diagnosis: &mut Diagnosis, model: &ClusterModel<'_>) {
+    fn add_remedies(&self, text: &mut Description, model: &ClusterModel<'_>) {
         let (node, is_shared) = (self.log.node_id(), !self.recurrence.other_nodes.is_empty());
         let fix = match self.record.thread {
             _ if is_shared => Some("Pause the job or application that wrote at the time of the crash, so that it cannot repeat its statement.".to_owned()),
@@ -177,7 +178,7 @@ impl DiagnosedCrash<'_> {
         let is_paused = is_shared || matches!(self.record.thread, Some(ThreadKind::Client | ThreadKind::Replica));
         let installs = (!is_paused).then(|| "server".to_owned());
         let fix = fix.map(|step| RemedyStep { installs, ..RemedyStep::new(RemedyKind::Fix, Risk::Low, step) });
-        diagnosis.remedy.splice(0..0, fix);
+        text.remedy.splice(0..0, fix);
 
         // An SST replaces damaged files and passes over the write-set, but does not keep a client from sending its query.
         let has_donor = model
@@ -191,10 +192,10 @@ impl DiagnosedCrash<'_> {
                 format!("If {node} still crashes, rebuild it with an SST."),
             );
             (rebuild.targets, rebuild.nodes) = (vec![StepTarget::Observer], vec![node]);
-            diagnosis.remedy.push(rebuild);
+            text.remedy.push(rebuild);
         }
 
-        diagnosis.remedy.push(RemedyStep::new(RemedyKind::Prevention, Risk::None, FOR_VENDOR.to_owned()));
+        text.remedy.push(RemedyStep::new(RemedyKind::Prevention, Risk::None, FOR_VENDOR.to_owned()));
     }
 
     /// Returns sentences on where and how often the crash happened, and on what that suggests.

@@ -1,148 +1,212 @@
-//! Builds a `Diagnosis` from the text of a rule or configuration check and the data that was observed. All diagnoses
-//! are created here.
+//! Writes each settled fault as a [`Diagnosis`]. All diagnoses are created here, and none changes afterward.
 
-use galera_rca_document::explanation::FaultKind;
-use galera_rca_document::{AlternativeCause, ConfidenceLevel, Diagnosis, RemedyStep};
+use galera_rca_document::check::CheckSpec;
+use galera_rca_document::{
+    AlternativeCause, CheckOutcome, CheckResult, ConfidenceLevel, DecidedAlternative, Diagnosis, DiagnosisCheck,
+    Occurrence, UndecidedCondition,
+};
+use galera_rca_readiness::{MissingFact, NodeConfig};
 use galera_rca_rules::command::platform::Platform;
-use galera_rca_rules::schema::{self, Severity, Source};
+use galera_rca_rules::schema::Severity;
+use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
 
-use crate::finding::ObservedFault;
-use crate::write::commands::checks::{Placeholders, build_alternative, build_checks};
-use crate::write::commands::provider_plugin::adapt_remedy;
-use crate::write::commands::remedy::build_remedy;
+use super::commands::answers::LogSearches;
+use super::commands::runnable::CommandWriter;
+use super::description::{CauseText, InconsistencyOrigin};
+use super::fault_text::{FaultText, unless_refuted};
+use super::highlight::highlight_matches;
+use crate::answer::incidents::root::DataHazard;
+use crate::diagnose::effect::ClusterEffects;
+use crate::diagnose::unexplained::UNEXPLAINED_CONFIDENCE;
+use crate::finding::Finding;
+use crate::group::faults::Fault;
+use crate::inputs::Detail;
+use crate::situation::Situation;
 
-/// Limits the evidence lines of one diagnosis, to keep it readable.
-pub(crate) const MAX_EVIDENCE_LINES: usize = 16;
+/// Only this many top-ranked diagnoses get answers from the logs, because users do not read the checks of the others.
+const MAX_ANSWERED_DIAGNOSES: usize = 8;
 
-/// The text and commands of a rule or configuration check, with placeholders not yet filled.
-pub(crate) struct DiagnosisTemplate<'a> {
-    pub id: &'a str,
-    pub title: &'a str,
-    pub category: &'a str,
-    pub tags: &'a [Tag],
-    pub cause: &'a str,
-    pub why: &'a str,
-    pub impact: &'a str,
-    /// Other possible causes of the same evidence.
-    pub alternatives: &'a [schema::Alternative],
-    /// Commands that confirm or refute the diagnosis.
-    pub verify: &'a [schema::Verify],
-    pub remedy: &'a [schema::Remedy],
-    pub sources: &'a [Source],
+/// Only this many top-ranked diagnoses are highlighted, because users do not read the evidence of the others.
+const MAX_HIGHLIGHTED_DIAGNOSES: usize = 20;
+
+/// The parts of the text of a fault that its diagnosis has only in combination, or not at all.
+pub(crate) struct FaultDetails {
+    pub cause: CauseText,
+    pub platform: Platform,
+    pub origin: Option<InconsistencyOrigin>,
 }
 
-/// Fills a template with the observed data. [`crate::diagnose`] sets the fields that it decides, such as the rank and
-/// the severity.
-pub(crate) fn build_diagnosis(
-    template: &DiagnosisTemplate<'_>,
-    observed: ObservedFault,
-    values: &dyn Placeholders,
-) -> Diagnosis {
-    let confidence = (observed.confidence * 100.0).round() / 100.0;
-    let platform = values.platform();
+/// Writes the diagnoses of one analysis.
+pub(crate) struct DiagnosisWriter<'a> {
+    effects: &'a ClusterEffects<'a>,
+    /// The log rules. Commands are adapted to the state of the nodes only in an analysis that has them.
+    table: Option<&'a RuleTable>,
+    commands: CommandWriter<'a>,
+    searches: LogSearches<'a>,
+}
 
-    Diagnosis {
-        rank: 0,
-        rank_reason: String::new(),
-        id: String::new(),
-        connection: None,
-        stall: None,
-        crash: None,
-        release_advice: None,
-        rule: template.id.to_owned(),
-        title: values.render_text(template.title),
-        category: template.category.to_owned(),
-        severity: Severity::Info,
-        role: None,
-        source: galera_rca_document::Source::Log,
-        effect: None,
-        cause: values.render_text(template.cause),
-        quorum_reason: None,
-        plain_cause: None,
-        why: values.render_text(template.why),
-        impact: values.render_text(template.impact),
-        alternatives: build_alternatives(template, values, &platform),
-        verify: build_checks(template.verify, values),
-        settled: Vec::new(),
-        remedy: build_remedies(template, values, &platform),
-        platform,
-        references: template.sources.iter().map(format_reference).collect(),
-        confidence,
-        confidence_level: ConfidenceLevel::from_confidence(confidence),
-        maturity: None,
-        origin: None,
-        fix: None,
-        node_known: observed.node.is_some(),
-        node: observed.node.unwrap_or_else(|| observed.observed_by.iter().collect()),
-        observed_by: observed.observed_by,
-        first_seen: observed.first_seen,
-        last_seen: observed.last_seen,
-        began: observed.began,
-        cluster: observed.cluster,
-        peers: observed.peers,
-        latest: observed.latest,
-        follows_error: observed.follows_error,
-        in_service_since: observed.resolved.map(|resolved| resolved.since),
-        resolution: observed.resolved.map(|resolved| resolved.how),
-        count: observed.count,
-        evidence: observed.evidence,
-        explains: observed.explains,
-        verified: None,
-        is_corrected: false,
-        cause_in_files: None,
-        is_suggestion: false,
-        kind: FaultKind::default(),
-        is_beside_unknown_error: false,
-        fails: None,
-        undecided: None,
-        tags: template.tags.to_vec(),
+/// The commands that test a fault, and the other causes that it may have.
+struct Tests {
+    checks: Vec<DiagnosisCheck>,
+    alternatives: Vec<AlternativeCause>,
+    settled: Vec<DecidedAlternative>,
+}
+
+impl<'a> DiagnosisWriter<'a> {
+    /// Creates the writer. Commands take the values that the logs lack from `configurations`.
+    pub(crate) fn new(
+        situation: &'a Situation,
+        effects: &'a ClusterEffects<'a>,
+        table: Option<&'a RuleTable>,
+        configurations: &'a [NodeConfig],
+    ) -> Self {
+        let (commands, searches) =
+            (CommandWriter::new(situation, configurations), LogSearches::new(effects.model.logs()));
+        Self { effects, table, commands, searches }
+    }
+
+    /// Writes the fault with this `rank`. It is listed if it has a `rank_reason`. `hazard` is the threat to the data that
+    /// it explains.
+    pub(crate) fn write(
+        &self,
+        fault: &Fault<'_>,
+        rank: usize,
+        rank_reason: Option<String>,
+        hazard: Option<&DataHazard>,
+    ) -> (Diagnosis, FaultDetails) {
+        let FaultText { description: text, symptoms } = FaultText::new(fault);
+        let (Finding { observed, .. }, nodes) = (&fault.root, fault.nodes());
+
+        // A rule knows only that there are two primary components, whereas the model shows how the second one began.
+        let formation = hazard.filter(|_| text.tags.contains(&Tag::SplitBrain));
+        let (title, cause) = match formation {
+            Some(formation) => (formation.title.clone(), formation.cause.clone().into()),
+            None => (text.title, text.cause),
+        };
+        let is_unproven = formation.is_some_and(|formation| formation.is_split_unproven);
+        let confidence = fault.confidence().min(if is_unproven { UNEXPLAINED_CONFIDENCE } else { 1.0 });
+
+        // The plan also needs the checks of a failure that is not listed.
+        let is_searched = rank <= MAX_ANSWERED_DIAGNOSES || rank_reason.is_none();
+        let tests = self.write_tests(fault, text.verify, text.alternatives, &text.platform, is_searched);
+
+        let mut evidence = text.evidence;
+        let is_highlighted = self.effects.detail == Detail::Full && rank <= MAX_HIGHLIGHTED_DIAGNOSES;
+        if let Some(table) = self.table.filter(|_| is_highlighted) {
+            highlight_matches(table, fault.root.rule, &mut evidence);
+        }
+        let remedies = text.remedy.into_iter();
+
+        let diagnosis = Diagnosis {
+            rank,
+            rank_reason: rank_reason.unwrap_or_default(),
+            id: fault.id.clone(),
+            rule: fault.root.rule.to_owned(),
+            source: fault.root.source,
+            title,
+            category: text.category,
+            severity: fault.root.severity,
+            effect: fault.effect,
+            confidence,
+            confidence_level: ConfidenceLevel::from_confidence(confidence),
+            maturity: text.maturity,
+            remedy: remedies.map(|remedy| unless_refuted(remedy, &nodes, self.effects.configurations)).collect(),
+            node: nodes,
+            node_known: fault.are_nodes_known(),
+            cluster: observed.cluster.clone().unwrap_or_default(),
+            connection: text.connection,
+            stall: text.stall,
+            crash: text.crash,
+            // A known defect only adds to a failure.
+            release_advice: text.release_advice.filter(|_| fault.root.severity >= Severity::Error),
+            observed_by: observed.observed_by.clone(),
+            first_seen: observed.first_seen,
+            last_seen: observed.last_seen,
+            began: observed.began.map(Into::into),
+            latest: observed.latest.map(|(from, to)| Occurrence { from: from.into(), to: to.into() }),
+            count: observed.count,
+            cause: cause.complete(),
+            why: text.why,
+            impact: text.impact,
+            evidence,
+            explains: symptoms,
+            alternatives: tests.alternatives,
+            settled: tests.settled,
+            verify: tests.checks,
+            references: text.references,
+            in_service_since: observed.resolved.map(|resolved| resolved.since),
+            resolution: observed.resolved.map(|resolved| resolved.how),
+            verified: fault.verified.clone(),
+            role: fault.root.role,
+            follows_error: observed.follows_error,
+            is_corrected: fault.is_corrected,
+            undecided: undecided_condition(fault),
+            cause_in_files: fault.setting_behind_risk().map(|check| check.describe().cause.complete()),
+            tags: text.tags,
+            is_suggestion: self.effects.is_only_suggestion(fault),
+        };
+        (diagnosis, FaultDetails { cause, platform: text.platform, origin: text.origin })
+    }
+
+    /// Writes the `checks` and `alternatives` of a fault with the results that the facts about its nodes give them, and that
+    /// the logs give them if the fault `is_searched`.
+    fn write_tests(
+        &self,
+        fault: &Fault<'_>,
+        checks: Vec<DiagnosisCheck>,
+        alternatives: Vec<AlternativeCause>,
+        platform: &Platform,
+        is_searched: bool,
+    ) -> Tests {
+        let Tests { mut checks, mut alternatives, mut settled } = with_answers(fault, checks, alternatives);
+        if self.table.is_none() {
+            return Tests { checks, alternatives, settled };
+        }
+
+        let is_watched = matches!(self.effects.detail, Detail::Recent(_)) && fault.root.is_open();
+        if is_watched {
+            alternatives.clear();
+        }
+        self.commands.write_checks(&mut checks, &fault.root, platform);
+        self.commands.write_alternatives(&mut alternatives, &fault.root);
+
+        if is_searched && (is_watched || self.effects.detail == Detail::Full) {
+            self.searches.answer_checks(&mut checks, &fault.root.observed);
+            settled.extend(self.searches.settle_alternatives(&mut alternatives, &fault.root.observed));
+            settled.sort_by_key(|settled| !settled.holds);
+        }
+        Tests { checks, alternatives, settled }
     }
 }
 
-/// Builds the alternative causes whose checks apply to `platform`, each with the text of its repair.
-fn build_alternatives(
-    template: &DiagnosisTemplate<'_>,
-    values: &dyn Placeholders,
-    platform: &Platform,
-) -> Vec<AlternativeCause> {
-    let mut alternatives = Vec::new();
-    for definition in template.alternatives {
-        let remedy = definition.remedy_in(template.remedy);
-        let repair = remedy.map(|remedy| values.render_text(&remedy.step)).unwrap_or_default();
-        let alternative = AlternativeCause { repair, ..build_alternative(definition, values) };
-        if !platform.is_foreign(&alternative.check) {
-            alternatives.push(alternative);
+/// Gives `checks` the results that [`Fault::answers`] has for them, and settles the `alternatives` that it decides.
+fn with_answers(fault: &Fault<'_>, checks: Vec<DiagnosisCheck>, alternatives: Vec<AlternativeCause>) -> Tests {
+    let find = |answers: &[(CheckSpec, CheckOutcome)], spec: &CheckSpec| {
+        answers.iter().find(|(own, _)| own.is_same_check(spec)).map(|(_, answer)| answer.clone())
+    };
+    let answered = |check: DiagnosisCheck| DiagnosisCheck { answer: find(&fault.answers.checks, &check.spec), ..check };
+    let mut tests =
+        Tests { checks: checks.into_iter().map(answered).collect(), alternatives: Vec::new(), settled: Vec::new() };
+
+    for alternative in alternatives {
+        match find(&fault.answers.alternatives, &alternative.spec) {
+            Some(CheckOutcome { result: CheckResult::Refuted, why, .. }) => {
+                tests.settled.push(DecidedAlternative { cause: alternative.cause, holds: false, why });
+            }
+            // One with a repair of its own stays, so that the repair is shown.
+            Some(CheckOutcome { result: CheckResult::Confirmed, why, .. }) if alternative.repair.is_empty() => {
+                tests.settled.push(DecidedAlternative { cause: alternative.cause, holds: true, why });
+            }
+            _ => tests.alternatives.push(alternative),
         }
     }
-    alternatives
+    tests
 }
 
-/// Builds the remedy steps that apply to the kind of server at fault.
-fn build_remedies(template: &DiagnosisTemplate<'_>, values: &dyn Placeholders, platform: &Platform) -> Vec<RemedyStep> {
-    let applies = |kind| match kind {
-        schema::ServerKind::Host => platform.is_host(),
-        schema::ServerKind::Container => !platform.is_host(),
-        schema::ServerKind::Voting => values.may_vote(),
-    };
-
-    template
-        .remedy
-        .iter()
-        .filter(|definition| definition.only.is_none_or(applies))
-        .map(|definition| build_remedy(definition, values))
-        .map(|step| adapt_remedy(step, || values.server_versions()))
-        .collect()
-}
-
-/// Formats a source as `repository path: "text": page`, omitting the parts that are absent.
-fn format_reference(source: &Source) -> String {
-    let location = [source.repo.as_deref(), source.path.as_deref()].into_iter().flatten().collect::<Vec<_>>().join(" ");
-    let quotation = source.text.as_deref().map(|text| format!("\"{text}\""));
-    [Some(location), quotation, source.page.clone()]
-        .into_iter()
-        .flatten()
-        .filter(|part| !part.is_empty())
-        .collect::<Vec<_>>()
-        .join(": ")
+/// Returns the condition of a fault that the input leaves open, if a command would decide it.
+fn undecided_condition(fault: &Fault<'_>) -> Option<UndecidedCondition> {
+    let command = fault.missing_fact.and_then(MissingFact::command)?;
+    let failed = fault.root.scope.fails.as_ref()?;
+    Some(UndecidedCondition { requirement: failed.condition().requirement.clone(), run: command.to_owned() })
 }

@@ -1,15 +1,12 @@
 //! Finds the part of an evidence line that made its rule match, so that reports can highlight it.
 
 use galera_rca_document::printable::printable;
-use galera_rca_document::{Diagnosis, EvidenceRole};
+use galera_rca_document::{Evidence, EvidenceRole};
 use galera_rca_model::burst::Hit;
 use galera_rca_rules::table::{RuleTable, Signature, SignatureMatcher};
 
 /// Names of the event fields that quote the reason for a failure.
 const REASON_FIELDS: [&str; 3] = ["words", "reason", "error"];
-
-/// Only this many top-ranked diagnoses are highlighted, because users do not read the evidence of the others.
-const MAX_HIGHLIGHTED_DIAGNOSES: usize = 20;
 
 /// Returns the failure reason that a parsed event quotes from the line `text`. An empty string means that the whole
 /// message is relevant.
@@ -18,23 +15,20 @@ pub(crate) fn event_reason(hit: &Hit, text: &str) -> String {
     values.map(|(_, value)| printable(value.as_bytes())).find(|value| text.contains(value)).unwrap_or_default()
 }
 
-/// Stores in each decisive evidence line the text that a literal or regex of its rule matched.
-pub(crate) fn highlight_matches(table: &RuleTable, diagnoses: &mut [Diagnosis]) {
-    for diagnosis in diagnoses.iter_mut().take(MAX_HIGHLIGHTED_DIAGNOSES) {
-        let Some(rule) = table.rule_by_id(&diagnosis.rule) else { continue };
-        // Iterate in reverse, so that the rule's first pattern overwrites the later ones.
-        for signal in table.signatures_of(rule).rev() {
-            for line in diagnosis.evidence.iter_mut().filter(|line| line.role == EvidenceRole::Decisive) {
-                if let Some(fragment) = matched_text(signal, &line.text) {
-                    // The reason follows the description of what failed, so include it in the highlight.
-                    let reason_follows = signal.errno.is_some() || fragment.trim_end().ends_with(':');
-                    line.deciding = if reason_follows {
-                        extend_to_reason(&line.text, &fragment, &line.deciding).to_owned()
-                    } else {
-                        fragment
-                    };
-                }
-            }
+/// Stores in each decisive line of `evidence` the text that a literal or regex of the rule with this id matched.
+pub(super) fn highlight_matches(table: &RuleTable, id: &str, evidence: &mut [Evidence]) {
+    let Some(rule) = table.rule_by_id(id) else { return };
+    // Iterate in reverse, so that the rule's first pattern overwrites the later ones.
+    for signal in table.signatures_of(rule).rev() {
+        for line in evidence.iter_mut().filter(|line| line.role == EvidenceRole::Decisive) {
+            let Some(fragment) = matched_text(signal, &line.text) else { continue };
+            // The reason follows the description of what failed, so include it in the highlight.
+            let reason_follows = signal.errno.is_some() || fragment.trim_end().ends_with(':');
+            line.deciding = if reason_follows {
+                extend_to_reason(&line.text, &fragment, &line.deciding).to_owned()
+            } else {
+                fragment
+            };
         }
     }
 }

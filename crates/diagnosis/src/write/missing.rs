@@ -26,11 +26,11 @@ pub(crate) fn absent_members(logs: &[Log]) -> Vec<NodeId> {
     absent.copied().map(NodeId::new).collect()
 }
 
-/// Requests the logs of the [`absent_members`] for the time of the `first` diagnosis.
-pub(crate) fn missing_member_logs(logs: &[Log], first: &Diagnosis) -> Vec<MissingEvidence> {
+/// Requests the logs of the [`absent_members`] for the time of the `first` diagnosis, whose lines mention `peers`.
+pub(crate) fn missing_member_logs(logs: &[Log], first: &Diagnosis, peers: &[NodeId]) -> Vec<MissingEvidence> {
     let (mut absent, span) = (absent_members(logs), requested_period(first));
     // The first screen has space for one request, and a node that the diagnosis concerns is most likely to decide it.
-    absent.sort_by_key(|node| (!first.node.contains(node), !first.peers.contains(node)));
+    absent.sort_by_key(|node| (!first.node.contains(node), !peers.contains(node)));
     absent
         .into_iter()
         .map(|node| MissingEvidence {

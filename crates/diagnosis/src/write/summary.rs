@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use galera_rca_document::printable::printable;
-use galera_rca_document::{BenignCount, ClusterInfo, Document, InputSummary, NodeInfo, ToolInfo, UnexplainedSummary};
+use galera_rca_document::{BenignCount, ClusterInfo, InputSummary, NodeInfo, UnexplainedSummary};
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::facts::LogFact;
@@ -23,24 +23,13 @@ use galera_rca_text::printable::sanitize;
 /// Number of most recent UUIDs reported per node. A node can get a new UUID at each start.
 const MAX_UUIDS_PER_NODE: usize = 5;
 
-/// Returns a document without diagnoses that describes the logs of `model`.
-pub(crate) fn describe_logs(table: &RuleTable, model: &ClusterModel<'_>) -> Document {
-    let logs = model.logs();
-    Document {
-        inputs: summarize_inputs(logs),
-        cluster: summarize_cluster(model),
-        unexplained: collect_unexplained(logs, None),
-        benign: count_benign(table, logs),
-        ..Document::empty(ToolInfo::with_rules(table.rules.len()))
-    }
-}
-
 /// Returns whether any input has a line with a recognized log prefix or a line that matches a rule or event.
 pub(crate) fn has_server_lines(logs: &[Log]) -> bool {
     logs.iter().flat_map(|log| &log.files).any(|file| file.prefixed_lines > 0 || file.hits > 0)
 }
 
-fn summarize_inputs(logs: &[Log]) -> Vec<InputSummary> {
+/// Describes the files of `logs`, sorted by name.
+pub(crate) fn summarize_inputs(logs: &[Log]) -> Vec<InputSummary> {
     let mut inputs = Vec::new();
     for log in logs {
         for file in log.merged_files() {
@@ -141,7 +130,7 @@ pub(crate) fn collect_unexplained(logs: &[Log], since: Option<NaiveDateTime>) ->
 }
 
 /// Counts the hits of each benign rule across all logs.
-fn count_benign(table: &RuleTable, logs: &[Log]) -> Vec<BenignCount> {
+pub(crate) fn count_benign(table: &RuleTable, logs: &[Log]) -> Vec<BenignCount> {
     let mut counts: BTreeMap<MatchId, u64> = BTreeMap::new();
     for log in logs {
         for (&subject, &count) in &log.count_only_hits {

@@ -309,7 +309,10 @@ impl<'a> Simulation<'a> {
         let is_partitioned = self.nodes.iter().any(|node| node.node.has_lost_quorum);
         let is_on_arbitrator = self.arbitrators.iter().any(|arbitrator| step.nodes.contains(&arbitrator.node.id));
         let joins_components = match step.action {
-            Action::Wait => targets.iter().any(|node| node.condition == Condition::NonPrimary),
+            // A server that waits in its start may be connected to others without quorum.
+            Action::Wait => {
+                targets.iter().any(|node| node.condition == Condition::NonPrimary || node.node.awaits_primary)
+            }
             Action::Start => is_on_arbitrator || step.precondition == Precondition::NoPrimaryComponent,
             _ => step.restores_link || (can_reconnect(step) && is_partitioned && !is_on_stopped_nodes),
         };
@@ -498,7 +501,7 @@ impl<'a> Simulation<'a> {
         let question = if self.optional_steps == 0 { step.question.as_ref() } else { None };
         self.may_have_unnamed_primary &= !matches!(question, Some(Question::IsNoOtherPrimary { .. }));
         self.may_have_unnamed_node &= !matches!(question, Some(Question::HasNoOtherNode { .. }));
-        self.may_have_unseen_component &= question != Some(&Question::CanServersReconnect);
+        self.may_have_unseen_component &= !matches!(question, Some(Question::CanServersReconnect { .. }));
         for SimulatedNode { node, doubts, .. } in &mut self.nodes {
             if settles_data(step, question, node) {
                 // A rotated log can end at the right position, and lack the component in which the node got there.

@@ -1,6 +1,7 @@
 //! Builds the read-only steps that test a state, a position or a cause.
 
 use galera_rca_log::parse::event::Gtid;
+use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::{Confirm, Rejoin, Verify};
@@ -111,7 +112,10 @@ impl Steps<'_> {
         let commands = shell.commands(Operation::IsActive).into_iter().chain([shell.sql(COMPONENT_QUERY)]);
         let step = step.on(NodeRole::Member, &[]).running(commands, Risk::None);
         let step = Step { on: "each node".to_owned(), ..step };
-        step.asking(&shell, Question::CanServersReconnect).or_else("If not, do not continue:", vec![self.collect()])
+        let last_members = self.state.nodes.iter().filter(|node| node.last_view != LastView::LeftEarlier);
+        let question =
+            Question::CanServersReconnect { last_members: last_members.map(|node| node.id.clone()).collect() };
+        step.asking(&shell, question).or_else("If not, do not continue:", vec![self.collect()])
     }
 
     /// Checks that the only log has named all data nodes, before one of them is made primary.

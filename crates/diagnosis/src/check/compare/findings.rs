@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use crate::write::description::InconsistencyOrigin;
 use galera_rca_document::comparison::{ComparisonScope, Difference, DifferingObject};
 use galera_rca_document::data::{DataAnswer, DataScope, DataStatement};
 use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::node_status::{Liveness, NodeStatus};
-use galera_rca_document::recovery::InconsistencyOrigin;
-use galera_rca_document::{
-    Diagnosis, Document, Effect, Evidence, EvidenceRole, InputSummary, MissingEvidence, RemedyStep, Source, ToolInfo,
-};
+use galera_rca_document::{Effect, Evidence, EvidenceRole, InputSummary, MissingEvidence, RemedyStep, Source};
 use galera_rca_model::ids::LogId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::ClusterState;
@@ -27,8 +25,9 @@ use super::observation::{Blame, Citation, Node, Observation};
 use super::sql::in_container;
 use super::{CompareOptions, Comparison, Disclosure, distinct_nodes};
 use crate::finding::{Finding, FindingText, ObservedFault, Scope};
+use crate::situation::Situation;
 use crate::write::commands::checks::{CommandTarget, Placeholders};
-use crate::write::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
+use crate::write::description::{Description, MAX_EVIDENCE_LINES, Template};
 use galera_rca_text::fill::fill_text;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
@@ -40,41 +39,41 @@ const MAX_COMMANDS: usize = 20;
 const MAX_UNCONFIRMED_CONFIDENCE: f64 = 0.85;
 
 impl Comparison {
-    /// Returns a document that says what was compared but has no diagnoses yet, and the nodes for the planner.
+    /// Returns what was compared, and the nodes for the planner.
     /// `platforms` has the platform of each node that runs in a container or pod.
-    pub(crate) fn describe(&self, platforms: &BTreeMap<NodeId, Platform>) -> (Document, ClusterState) {
+    pub(crate) fn describe(&self, platforms: &BTreeMap<NodeId, Platform>) -> (Situation, ClusterState) {
         let nodes = distinct_nodes(&self.catalogs);
-        let document = self.describe_scope(&nodes);
-        let state = self.cluster_state(&nodes, &document.now, platforms.clone());
-        (document, state)
+        let situation = self.describe_scope(&nodes);
+        let state = self.cluster_state(&nodes, &situation.now, platforms.clone());
+        (situation, state)
     }
 
-    /// Returns a document with the states of the nodes and the scope of the comparison.
-    fn describe_scope(&self, nodes: &[Node<'_>]) -> Document {
-        let mut document = Document::empty(ToolInfo::with_rules(compare_rules().len()));
+    /// Returns the states of the nodes and the scope of the comparison.
+    fn describe_scope(&self, nodes: &[Node<'_>]) -> Situation {
+        let mut situation = Situation { rule_count: compare_rules().len(), ..Situation::default() };
         for node in nodes {
-            add_node(&mut document, node);
+            add_node(&mut situation, node);
         }
 
         // The plan must know the nodes that are at fault because they refused the login.
         for id in self.observations.iter().flat_map(|observation| to_ids(&observation.blame.nodes)) {
-            if document.now.iter().all(|status| status.node != id) {
+            if situation.now.iter().all(|status| status.node != id) {
                 let status = NodeStatus::new(id, OperationalState::Running, None);
-                document.now.push(NodeStatus { alive: Some(Liveness::Status), ..status });
+                situation.now.push(NodeStatus { alive: Some(Liveness::Status), ..status });
             }
         }
-        document.now.sort_by(|left, right| left.node.cmp(&right.node));
+        situation.now.sort_by(|left, right| left.node.cmp(&right.node));
 
         for gap in &self.gaps {
             let what = sanitize(&format!("what is needed to compare {}", gap.what));
-            document.missing_evidence.push(MissingEvidence { what, why: sanitize(&gap.why) });
+            situation.requests.push(MissingEvidence { what, why: sanitize(&gap.why) });
         }
 
-        document.cluster.name = nodes.first().map(|node| sanitize(node.catalog.value("wsrep_cluster_name")));
-        document.coverage.has_server_data = !nodes.is_empty();
-        document.coverage.is_inconclusive = self.gaps.iter().any(|gap| gap.is_essential);
-        document.comparison = Some(self.scope(nodes));
-        document
+        situation.cluster.name = nodes.first().map(|node| sanitize(node.catalog.value("wsrep_cluster_name")));
+        situation.coverage.has_server_data = !nodes.is_empty();
+        situation.coverage.is_inconclusive = self.gaps.iter().any(|gap| gap.is_essential);
+        situation.comparison = Some(self.scope(nodes));
+        situation
     }
 
     /// Returns what was compared on `nodes`, what was not, and what differs.
@@ -156,11 +155,11 @@ fn list_differences(observations: &[Observation]) -> Vec<DifferingObject> {
 }
 
 /// Adds a node's input and state.
-fn add_node(document: &mut Document, node: &Node<'_>) {
+fn add_node(situation: &mut Situation, node: &Node<'_>) {
     let (catalog, id) = (node.catalog, NodeId::new(&node.name));
     let state = OperationalState::from_status(|name| Some(catalog.value(name)).filter(|value| !value.is_empty()));
-    document.now.push(NodeStatus { alive: Some(Liveness::Status), ..NodeStatus::new(id.clone(), state, None) });
-    document.inputs.push(InputSummary {
+    situation.now.push(NodeStatus { alive: Some(Liveness::Status), ..NodeStatus::new(id.clone(), state, None) });
+    situation.inputs.push(InputSummary {
         name: sanitize(&catalog.input),
         node: id.to_string(),
         format: "catalog".to_owned(),
@@ -292,10 +291,9 @@ impl<'a> ObservationGroup<'a> {
 }
 
 impl FindingText for ObservationGroup<'_> {
-    fn write(&self, observed: ObservedFault) -> Diagnosis {
-        let CompareRule { id, title, cause, why, impact, remedy, .. } = self.rule;
-        let template = DiagnosisTemplate {
-            id,
+    fn describe(&self, observed: &ObservedFault) -> Description {
+        let CompareRule { title, cause, why, impact, remedy, .. } = self.rule;
+        let template = Template {
             title,
             category: "consistency",
             tags: &[Tag::Inconsistency],
@@ -308,16 +306,15 @@ impl FindingText for ObservationGroup<'_> {
             sources: &[],
         };
 
-        let mut diagnosis = build_diagnosis(&template, observed, self);
-        diagnosis.origin =
-            self.data_statement().map(|data| Box::new(InconsistencyOrigin { data: Some(data), events: Vec::new() }));
+        let mut text = template.fill(observed, self);
+        text.origin = self.data_statement().map(|data| InconsistencyOrigin { data: Some(data), events: Vec::new() });
 
-        if let Some(fix) = diagnosis.remedy.iter_mut().find(|step| step.kind == RemedyKind::Fix) {
+        if let Some(fix) = text.remedy.iter_mut().find(|step| step.kind == RemedyKind::Fix) {
             let commands = self.commands(fix);
             // The names in the commands have been checked for invisible characters.
             fix.paste = commands.join("\n");
         }
-        diagnosis
+        text
     }
 }
 

@@ -6,11 +6,11 @@
 
 use std::collections::BTreeSet;
 
+use crate::write::description::{Description, InconsistencyOrigin};
 use chrono::{DateTime, TimeDelta};
 use galera_rca_document::data::{DataAnswer, DataStatement};
-use galera_rca_document::recovery::InconsistencyOrigin;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Effect, Evidence, EvidenceRole, RemedyStep, Source};
+use galera_rca_document::{Effect, Evidence, EvidenceRole, RemedyStep, Source};
 use galera_rca_log::parse::vocabulary::SstMethod;
 use galera_rca_model::cluster::local_changes::Sst;
 use galera_rca_model::cluster::omissions::{LoggedMessage, Omission, ReceivedSst};
@@ -35,7 +35,7 @@ use super::{SETTING_CHECK, Sources, absorb, to_ids};
 use crate::check::compare::differences_between;
 use crate::check::{self, CheckFinding, NodeConfig};
 use crate::finding::{Finding, FindingText, ObservedFault};
-use crate::write::diagnosis::MAX_EVIDENCE_LINES;
+use crate::write::description::MAX_EVIDENCE_LINES;
 use crate::write::history::log_position;
 
 /// The confidence that a filter has left out a table, if no line of the backup program shows that.
@@ -223,7 +223,7 @@ impl<'a> OmissionGroup<'_, 'a> {
         if let Some(worst) = symptoms.last().filter(|worst| worst.is_open()) {
             (finding.scope.incident, finding.observed.latest) = (worst.scope.incident, worst.observed.latest);
         }
-        symptoms.into_iter().for_each(|symptom| absorb(&mut finding, symptom));
+        symptoms.iter().for_each(|symptom| absorb(&mut finding, symptom));
 
         let is_serving = |name: &&str| model.node(ClusterId::MAIN, name).is_some_and(|node| node.is_serving());
         let serving = Vec::from_iter(self.lacking.iter().copied().filter(is_serving));
@@ -436,13 +436,11 @@ struct OmissionText<'a> {
 }
 
 impl FindingText for OmissionText<'_> {
-    fn write(&self, observed: ObservedFault) -> Diagnosis {
-        let mut diagnosis = self.base.write(observed);
-        if let Some(sentence) = &self.passed_on {
-            diagnosis.append_to_cause(sentence);
-        }
+    fn describe(&self, observed: &ObservedFault) -> Description {
+        let mut text = self.base.describe(observed);
+        text.cause.remarks.extend(self.passed_on.clone());
 
-        for fix in &mut diagnosis.remedy {
+        for fix in &mut text.remedy {
             match &self.fixes {
                 Fixes::On(nodes) => {
                     (fix.targets, fix.nodes) = (vec![StepTarget::Observer], nodes.clone());
@@ -454,11 +452,11 @@ impl FindingText for OmissionText<'_> {
                 Fixes::InObstacles => {}
             }
         }
-        diagnosis.remedy.retain(|_| !matches!(self.fixes, Fixes::InObstacles));
-        diagnosis.remedy.splice(0..0, self.protection.clone());
+        text.remedy.retain(|_| !matches!(self.fixes, Fixes::InObstacles));
+        text.remedy.splice(0..0, self.protection.clone());
 
         let origin = InconsistencyOrigin { events: Vec::new(), data: Some(self.data.clone()) };
-        Diagnosis { origin: Some(Box::new(origin)), ..diagnosis }
+        Description { origin: Some(origin), ..text }
     }
 }
 

@@ -26,6 +26,7 @@ use galera_rca_text::node_id::NodeId;
 use crate::check::compare::{CatalogDifferences, differences_between};
 use crate::check::setting_differences::{Difference, NodeSettings, may_change_definitions};
 use crate::finding::{Finding, ObservedFault};
+use crate::write::description::Description;
 
 /// The check whose `explains` lists the rules that report an inconsistency without knowing its origin.
 const SETTING_CHECK: &str = "setting-caused-inconsistency";
@@ -155,25 +156,24 @@ fn take_root<'a>(
 
     if trace.change.is_some() || !trace.causes.is_empty() {
         for symptom in findings.extract_if(.., |finding| is_related(finding)) {
-            absorb(&mut root, symptom);
+            absorb(&mut root, &symptom);
         }
     }
     Some(root)
 }
 
 /// Folds `symptom` under `root`.
-fn absorb(root: &mut Finding<'_>, symptom: Finding<'_>) {
-    root.scope.nodes_out.extend(symptom.scope.nodes_out);
+fn absorb(root: &mut Finding<'_>, symptom: &Finding<'_>) {
+    root.scope.nodes_out.extend_from_slice(&symptom.scope.nodes_out);
     root.severity = root.severity.max(symptom.severity);
     let ObservedFault { observed_by, explains, count, .. } = &symptom.observed;
     root.observed.observed_by.extend_from_slice(observed_by);
     root.observed.observed_by.sort();
     root.observed.observed_by.dedup();
     root.observed.explains.extend_from_slice(explains);
-    let count = *count;
-    let written = symptom.text.write(symptom.observed);
-    let (rule, title, node) = (written.rule, written.title, written.node);
-    root.observed.explains.push(FoldedSymptom { rule, tags: written.tags, title, node, count, first: None });
+    let Description { title, tags, .. } = symptom.describe();
+    let (rule, node) = (symptom.rule.to_owned(), symptom.observed.nodes());
+    root.observed.explains.push(FoldedSymptom { rule, tags, title, node, count: *count, first: None });
 }
 
 impl<'a> Trace<'a> {

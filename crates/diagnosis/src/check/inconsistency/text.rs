@@ -1,10 +1,10 @@
 //! Writes the origin of an inconsistency into its diagnosis: the cause, the events of the chain, and the corrections.
 
+use crate::write::description::{Description, InconsistencyOrigin};
 use galera_rca_document::data::DataStatement;
 use galera_rca_document::incident::{EventKind, KeyEvent};
-use galera_rca_document::recovery::InconsistencyOrigin;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, DiagnosisCheck, RemedyStep};
+use galera_rca_document::{DiagnosisCheck, RemedyStep};
 use galera_rca_model::cluster::local_changes::LocalChangeKind;
 use galera_rca_model::cluster::votes::Ballot;
 use galera_rca_model::cluster::{ClusterModel, Moment};
@@ -36,17 +36,15 @@ struct TracedText<'a> {
 }
 
 impl FindingText for TracedText<'_> {
-    fn write(&self, observed: ObservedFault) -> Diagnosis {
-        let mut diagnosis = self.base.write(observed);
-        for sentence in &self.sentences {
-            diagnosis.append_to_cause(sentence);
-        }
-        diagnosis.verify.splice(0..0, self.checks.iter().cloned());
+    fn describe(&self, observed: &ObservedFault) -> Description {
+        let mut text = self.base.describe(observed);
+        text.cause.remarks.extend_from_slice(&self.sentences);
+        text.verify.splice(0..0, self.checks.iter().cloned());
         if self.is_setting_blamed {
-            diagnosis.remedy.clear();
+            text.remedy.clear();
         }
-        diagnosis.remedy.splice(0..0, self.remedies.iter().cloned());
-        Diagnosis { origin: self.origin.clone().map(Box::new), ..diagnosis }
+        text.remedy.splice(0..0, self.remedies.iter().cloned());
+        Description { origin: self.origin.clone(), ..text }
     }
 }
 

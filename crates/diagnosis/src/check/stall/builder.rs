@@ -9,7 +9,7 @@ use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::printable::printable;
 use galera_rca_document::stall::{BlockingConnection, StallDetails};
-use galera_rca_document::{AlternativeCause, Diagnosis, Effect, Evidence, EvidenceRole, RemedyStep, Source};
+use galera_rca_document::{AlternativeCause, Effect, Evidence, EvidenceRole, RemedyStep, Source};
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::command::platform::Platform;
@@ -24,7 +24,7 @@ use super::sample::{NodeSample, SampledConnection, WaitKind};
 use crate::check::CheckFinding;
 use crate::finding::{Finding, FindingText, ObservedFault, Scope};
 use crate::write::commands::checks::Placeholders;
-use crate::write::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
+use crate::write::description::{Description, MAX_EVIDENCE_LINES, Template};
 use crate::write::title::DiagnosisNodes;
 use galera_rca_text::fill;
 use galera_rca_text::prose::format_name_list;
@@ -132,7 +132,7 @@ impl<'a> StallDiagnosisBuilder<'a> {
 }
 
 impl FindingText for StallDiagnosisBuilder<'_> {
-    fn write(&self, observed: ObservedFault) -> Diagnosis {
+    fn describe(&self, observed: &ObservedFault) -> Description {
         let rule = self.matched.rule;
         let connection = self.blocking_connection();
         let values = self.placeholder_values(&self.citations(), connection.as_ref());
@@ -144,13 +144,13 @@ impl FindingText for StallDiagnosisBuilder<'_> {
         };
         let command = fill::fill_command(&adapted, &lookup);
 
-        let mut result = build_diagnosis(&template(rule, &rule.known_tags()), observed, &values);
-        let nodes = result.node.iter().filter(|_| result.node_known).collect();
-        let observers = result.observed_by.iter().collect();
+        let mut result = template(rule, &rule.known_tags()).fill(observed, &values);
+        let nodes = observed.node.iter().flat_map(NodeList::iter).collect();
+        let observers = observed.observed_by.iter().collect();
         let subject = DiagnosisNodes { nodes, observers, also_on: Vec::new() };
         let render = |text: &str| values.render_text(text);
         result.title = subject.title(&rule.title, render);
-        result.cause = subject.cause(&rule.cause, render);
+        result.cause = subject.cause(&rule.cause, render).into();
 
         result.tags.extend((rule.holds_up == StallScope::Cluster).then_some(Tag::SlowCommits));
         let stall = self.stall_details(&fill::fill_text(&rule.avoid, &lookup));
@@ -176,7 +176,7 @@ impl FindingText for StallDiagnosisBuilder<'_> {
         if !stall.avoid.is_empty() {
             result.remedy.push(RemedyStep::new(RemedyKind::Protect, Risk::None, stall.avoid.clone()));
         }
-        Diagnosis { connection, stall: Some(stall), ..result }
+        Description { connection, stall: Some(stall), ..result }
     }
 }
 
@@ -352,11 +352,10 @@ impl<'a> StallDiagnosisBuilder<'a> {
     }
 }
 
-fn template<'a>(rule: &'a StallRule, tags: &'a [Tag]) -> DiagnosisTemplate<'a> {
-    let StallRule {
-        id, title, category, cause, why, verify, remedy, alternative: alternatives, source: sources, ..
-    } = rule;
-    DiagnosisTemplate { id, title, category, tags, cause, why, impact: "", alternatives, verify, remedy, sources }
+fn template<'a>(rule: &'a StallRule, tags: &'a [Tag]) -> Template<'a> {
+    let StallRule { title, category, cause, why, verify, remedy, alternative: alternatives, source: sources, .. } =
+        rule;
+    Template { title, category, tags, cause, why, impact: "", alternatives, verify, remedy, sources }
 }
 
 fn to_evidence(line: &StallCitation) -> Evidence {

@@ -14,7 +14,8 @@ use std::sync::LazyLock;
 
 use builder::{StallDiagnosisBuilder, escape, unsampled_hosts};
 use evaluator::{StallEvaluator, StallMatch};
-use galera_rca_document::{Document, MissingEvidence};
+use galera_rca_document::MissingEvidence;
+use galera_rca_document::node_status::NodeStatus;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::tables::stall::{SUFFICIENT_DATA_INDICATOR, StallRuleSet, StallScope};
@@ -54,50 +55,58 @@ impl<'a> StallAnalysis<'a> {
         Self { files, evaluator, matches, is_undecided, containers }
     }
 
-    /// Returns the findings. The nodes that they block, and the completeness of the samples, are set in `document`.
-    pub(crate) fn findings(&'a self, document: &mut Document) -> Vec<Finding<'a>> {
-        let at_fault = self
-            .matches
-            .iter()
-            .filter(|matched| matched.blames_nodes() && matched.rule.holds_up != StallScope::Clients);
-        let blamed_nodes: BTreeSet<&str> =
-            at_fault.flat_map(|matched| &matched.nodes).map(|node| node.name.as_str()).collect();
-        let mut findings = Vec::new();
-        for matched in &self.matches {
-            let Some(builder) = StallDiagnosisBuilder::new(matched, &self.evaluator, &self.containers, &blamed_nodes)
-            else {
-                continue;
-            };
-            builder.mark_stalled_nodes(&mut document.now);
-            findings.push(builder.into_finding());
-        }
-        document.coverage.has_server_data |= !findings.is_empty();
-        document.coverage.is_inconclusive |= self.is_undecided || self.lacks_status(document);
-        findings
+    /// Returns whether any rule holds.
+    pub(crate) fn has_stall(&self) -> bool {
+        self.matches.iter().any(|matched| !matched.nodes.is_empty())
     }
 
-    /// Adds the snapshots that a conclusion would need to the missing evidence of `document`.
-    pub(crate) fn request_snapshots(&self, document: &mut Document) {
-        let is_inconclusive = self.is_undecided
+    pub(crate) fn findings(&'a self) -> impl Iterator<Item = Finding<'a>> {
+        self.builders().into_iter().map(StallDiagnosisBuilder::into_finding)
+    }
+
+    /// Changes the states of the serving nodes that a stall affects.
+    pub(crate) fn mark_stalled_nodes(&'a self, statuses: &mut [NodeStatus]) {
+        self.builders().iter().for_each(|builder| builder.mark_stalled_nodes(statuses));
+    }
+
+    fn builders(&'a self) -> Vec<StallDiagnosisBuilder<'a>> {
+        let is_at_fault =
+            |matched: &&StallMatch<'_>| matched.blames_nodes() && matched.rule.holds_up != StallScope::Clients;
+        let blamed = self.matches.iter().filter(is_at_fault).flat_map(|matched| &matched.nodes);
+        let blamed = BTreeSet::from_iter(blamed.map(|node| node.name.as_str()));
+        let builder = |matched| StallDiagnosisBuilder::new(matched, &self.evaluator, &self.containers, &blamed);
+        self.matches.iter().filter_map(builder).collect()
+    }
+
+    /// Returns the snapshots that a conclusion would need. `has_server_data` says whether any input has data of a server.
+    pub(crate) fn missing_snapshots(&self, has_server_data: bool) -> MissingSnapshots {
+        let has_only_useless_status = !self.files.statuses.is_empty() && !has_server_data;
+        let lacks_status = (self.files.options.needs_snapshots || has_only_useless_status)
+            && !self.evaluator.nodes.iter().any(NodeSample::has_counters);
+        let mut urgent = Vec::from_iter(lacks_status.then(|| MissingEvidence {
+            what: "SHOW GLOBAL STATUS of a Galera node".to_owned(),
+            why: "the input does not show whether commits succeed; run galera-rca stall on a node to collect the required data"
+                .to_owned(),
+        }));
+
+        let lacks_cause = self.is_undecided
             || self.matches.iter().any(|matched| !matched.blames_nodes() || matched.rule.role == Role::Symptom);
-        let missing = missing_snapshots(self.evaluator.nodes, &self.matches, is_inconclusive);
-        // If no stall was found, the evidence missing for failures in the logs is more urgent and stays first.
-        let insert_at = if self.matches.is_empty() { document.missing_evidence.len() } else { 0 };
-        document.missing_evidence.splice(insert_at..insert_at, missing);
-        if self.lacks_status(document) {
-            let what = "SHOW GLOBAL STATUS of a Galera node".to_owned();
-            let why = "the input does not show whether commits succeed; run galera-rca stall on a node to collect the \
-                       required data";
-            document.missing_evidence.insert(0, MissingEvidence { what, why: why.to_owned() });
+        let mut other = missing_snapshots(self.evaluator.nodes, &self.matches, lacks_cause);
+        // If no stall was found, the evidence for failures in the logs matters more.
+        if !self.matches.is_empty() {
+            urgent.append(&mut other);
         }
+        MissingSnapshots { urgent, other, is_inconclusive: self.is_undecided || lacks_status }
     }
+}
 
-    /// Returns whether status counters are needed, but no node has them. Nothing then shows whether commits succeed.
-    fn lacks_status(&self, document: &Document) -> bool {
-        let has_only_useless_status = !self.files.statuses.is_empty() && !document.coverage.has_server_data;
-        (self.files.options.needs_snapshots || has_only_useless_status)
-            && !self.evaluator.nodes.iter().any(NodeSample::has_counters)
-    }
+/// The requests for further snapshots.
+pub(crate) struct MissingSnapshots {
+    /// Those that matter more than any missing log.
+    pub urgent: Vec<MissingEvidence>,
+    pub other: Vec<MissingEvidence>,
+    /// Whether nothing shows that the commits of some sampled node succeed.
+    pub is_inconclusive: bool,
 }
 
 /// Lists the snapshots that are missing. Process lists and host metrics are requested only if the analysis

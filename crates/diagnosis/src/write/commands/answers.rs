@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::check::CheckSpec;
-use galera_rca_document::{AlternativeCause, CheckOutcome, CheckResult, DecidedAlternative, Diagnosis};
+use galera_rca_document::{AlternativeCause, CheckOutcome, CheckResult, DecidedAlternative, DiagnosisCheck};
 use galera_rca_log::block::file_line_number;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::sensitive::may_contain_password;
@@ -22,53 +22,64 @@ use galera_rca_model::thresholds::{RELATED_LINE_WINDOW, UNRELATED_LINE_DISTANCE}
 use galera_rca_rules::command::search::LogSearch;
 use galera_rca_rules::schema::SettledBy;
 
+use crate::finding::ObservedFault;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
-
-/// Only this many top-ranked diagnoses get answers, because users do not read the checks of the others.
-const MAX_ANSWERED_DIAGNOSES: usize = 8;
 
 /// Maximum number of lines quoted in one answer. It is divided among the searched logs, with at least one line each.
 const MAX_ANSWER_LINES: usize = 4;
 /// Lines longer than this are counted but not quoted.
 const MAX_LINE_BYTES: usize = 1_000;
 
-/// Answers the checks that search the given logs and settles the alternatives that the logs decide.
-///
-/// Unanswered checks, which the user still has to run, are sorted first. Does nothing if there are more than
-/// [`MAX_LOGS`] logs.
-pub(crate) fn answer_checks(diagnoses: &mut [Diagnosis], logs: &[Log]) {
-    if logs.len() > MAX_LOGS {
-        return;
+/// Runs the searches of checks in the logs that were read.
+pub(crate) struct LogSearches<'a> {
+    /// `None` if there are more than [`MAX_LOGS`], whose lines are not retained.
+    logs: Option<Vec<SearchableLog<'a>>>,
+}
+
+impl<'a> LogSearches<'a> {
+    pub(crate) fn new(logs: &'a [Log]) -> Self {
+        let searchable = logs.iter().map(|log| SearchableLog { log, lines: OnceCell::new() });
+        Self { logs: (logs.len() <= MAX_LOGS).then(|| searchable.collect()) }
     }
-    let searchable_logs: Vec<SearchableLog<'_>> =
-        logs.iter().map(|log| SearchableLog { log, lines: OnceCell::new() }).collect();
-    for diagnosis in diagnoses.iter_mut().take(MAX_ANSWERED_DIAGNOSES) {
-        let fault = FaultLogSearch { logs: &searchable_logs, period: fault_period(diagnosis) };
-        for check in diagnosis.verify.iter_mut().filter(|check| !check.is_answered()) {
+
+    /// Answers those `checks` of a fault that search the logs. The others, which the user still has to run, are sorted first.
+    pub(crate) fn answer_checks(&self, checks: &mut [DiagnosisCheck], observed: &ObservedFault) {
+        let Some(fault) = self.around(observed) else { return };
+        for check in checks.iter_mut().filter(|check| !check.is_answered()) {
             check.answer = fault.search(&check.spec).map(|matches| fault.to_answer(&matches)).or(check.answer.take());
         }
-        diagnosis
-            .verify
-            .sort_by_key(|check| check.answer.as_ref().is_some_and(|answer| answer.result == CheckResult::Found));
-        for mut alternative in std::mem::take(&mut diagnosis.alternatives) {
+        checks.sort_by_key(|check| check.answer.as_ref().is_some_and(|answer| answer.result == CheckResult::Found));
+    }
+
+    /// Removes and returns those `alternatives` of a fault that the logs decide, and answers the checks of the others.
+    pub(crate) fn settle_alternatives(
+        &self,
+        alternatives: &mut Vec<AlternativeCause>,
+        observed: &ObservedFault,
+    ) -> Vec<DecidedAlternative> {
+        let Some(fault) = self.around(observed) else { return Vec::new() };
+        let mut settled = Vec::new();
+        for mut alternative in std::mem::take(alternatives) {
             let matches = fault.search(&alternative.spec);
             alternative.answer = matches.as_ref().map(|matches| fault.to_answer(matches));
             match fault.decide_alternative(&alternative, matches.as_deref()) {
-                Some((holds, why)) => {
-                    diagnosis.settled.push(DecidedAlternative { cause: alternative.cause, holds, why })
-                }
-                None => diagnosis.alternatives.push(alternative),
+                Some((holds, why)) => settled.push(DecidedAlternative { cause: alternative.cause, holds, why }),
+                None => alternatives.push(alternative),
             }
         }
-        diagnosis.settled.sort_by_key(|settled| !settled.holds);
+        settled
+    }
+
+    fn around(&self, observed: &ObservedFault) -> Option<FaultLogSearch<'_, 'a>> {
+        Some(FaultLogSearch { logs: self.logs.as_ref()?, period: fault_period(observed) })
     }
 }
 
-/// Returns the start and end of a diagnosis in clock-corrected time, or `None` if it has no timestamps.
-fn fault_period(diagnosis: &Diagnosis) -> Option<(NaiveDateTime, NaiveDateTime)> {
+/// Returns the start and end of a fault in clock-corrected time, or `None` if it has no timestamps.
+fn fault_period(observed: &ObservedFault) -> Option<(NaiveDateTime, NaiveDateTime)> {
     let (began, duration) =
-        (diagnosis.began?, diagnosis.last_seen?.truncated_to_second() - diagnosis.first_seen?.truncated_to_second());
+        (observed.began?, observed.last_seen?.truncated_to_second() - observed.first_seen?.truncated_to_second());
     Some((began, began.checked_add_signed(duration.abs())?))
 }
 

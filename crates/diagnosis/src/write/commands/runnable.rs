@@ -1,4 +1,4 @@
-//! Writes the commands of the diagnoses and node states so that they work as printed: with values from the option files, in the
+//! Writes the commands of the diagnoses so that they work as printed: with values from the option files, in the
 //! form for a stopped server where needed, and with `sudo`.
 //!
 //! Each command is written anew from its template and its values. `galera-rca verify` does not run these forms. It uses
@@ -7,14 +7,17 @@
 use galera_rca_document::check::{CheckSpec, NodeCommand};
 use galera_rca_document::command::PendingCommand;
 use galera_rca_document::node_id::NodeId;
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Document};
-use galera_rca_rules::command::platform::AdaptedCommand;
+use galera_rca_document::{AlternativeCause, DiagnosisCheck};
+use galera_rca_rules::command::platform::{AdaptedCommand, Platform};
 use galera_rca_rules::schema::{CaptureType, RunOn};
 use galera_rca_text::fill::CommandValues;
 
 use galera_rca_readiness::NodeConfig;
 use galera_rca_text::fill::fill_with;
 use galera_rca_text::sudo::with_sudo;
+
+use crate::finding::Finding;
+use crate::situation::Situation;
 
 /// Where the copy of a pod is offered for a check.
 const IN_COPY_OF_POD: &str = "a copy of the pod, if the container is not running (delete the copy afterward)";
@@ -27,49 +30,42 @@ const BACKUP_LOGS: [(&str, &str); 3] = [
     ("/mariabackup.move.log", "-innobackupex-move"),
 ];
 
-/// Writes all commands of the diagnoses, including the `unlisted` ones, and of the node states. `configurations` are the option files of the nodes.
-pub(crate) fn make_commands_runnable(
-    document: &mut Document,
-    unlisted: &mut [Diagnosis],
-    configurations: &[NodeConfig],
-) {
-    let writer = CommandWriter {
-        stopped: document.now.iter().filter(|node| node.state.has_ended()).map(|node| &node.node).collect(),
-        copies: document.inputs.iter().map(|input| &input.name).filter(|name| !name.starts_with("/var/")).collect(),
-    };
-
-    for diagnosis in document.diagnoses.iter_mut().chain(unlisted) {
-        writer.write_checks(diagnosis, configurations);
-        writer.write_alternatives(diagnosis);
-    }
-
-    for node in &mut document.now {
-        node.run = with_sudo(&node.run);
-    }
-}
-
-/// Writes the checks of one document.
-struct CommandWriter<'a> {
+/// Writes the checks of one analysis.
+pub(crate) struct CommandWriter<'a> {
     /// The nodes whose server is not running.
     stopped: Vec<&'a NodeId>,
     /// The inputs that are copies of logs, which the user who supplied them can read.
     copies: Vec<&'a String>,
+    /// The option files of the nodes.
+    configurations: &'a [NodeConfig],
 }
 
-impl CommandWriter<'_> {
-    /// Writes the checks of a diagnosis, and moves those that must wait for a running server to the end.
-    fn write_checks(&self, diagnosis: &mut Diagnosis, configurations: &[NodeConfig]) {
-        let platform = &diagnosis.platform;
+impl<'a> CommandWriter<'a> {
+    pub(crate) fn new(situation: &'a Situation, configurations: &'a [NodeConfig]) -> Self {
+        Self {
+            stopped: situation.now.iter().filter(|node| node.state.has_ended()).map(|node| &node.node).collect(),
+            copies: situation
+                .inputs
+                .iter()
+                .map(|input| &input.name)
+                .filter(|name| !name.starts_with("/var/"))
+                .collect(),
+            configurations,
+        }
+    }
+
+    /// Writes the `checks` of a finding on `platform`, and moves those that must wait for a running server to the end.
+    pub(crate) fn write_checks(&self, checks: &mut [DiagnosisCheck], finding: &Finding<'_>, platform: &Platform) {
         let is_mariadb_on_host = platform.is_host() && !platform.is_mysql && !platform.is_arbitrator;
-        let is_open = !diagnosis.is_resolved();
+        let is_open = finding.is_open();
         let must_wait = |check: &DiagnosisCheck| {
             is_open && self.are_targets_stopped(&check.spec) && check.spec.source.template.needs_running_server
         };
 
-        for check in &mut diagnosis.verify {
-            add_configured_values(check, configurations);
+        for check in checks.iter_mut() {
+            add_configured_values(check, self.configurations);
 
-            let node = node_to_write_for(&check.spec, &diagnosis.observed_by);
+            let node = node_to_write_for(&check.spec, &finding.observed.observed_by);
             check.run = self.write(&check.spec.source, &check.spec, node);
             check.lookup_command = self.write_lookups(&check.spec, node);
             for variant in &mut check.node_variants {
@@ -87,18 +83,18 @@ impl CommandWriter<'_> {
             }
         }
 
-        diagnosis.verify.sort_by_key(must_wait);
+        checks.sort_by_key(must_wait);
     }
 
-    /// Writes the checks of those alternative causes of a diagnosis that have one.
-    fn write_alternatives(&self, diagnosis: &mut Diagnosis) {
-        for alternative in &mut diagnosis.alternatives {
+    /// Writes the checks of those alternative causes of a finding that have one.
+    pub(crate) fn write_alternatives(&self, alternatives: &mut [AlternativeCause], finding: &Finding<'_>) {
+        for alternative in alternatives {
             let spec = &alternative.spec;
             if spec.source.template.run.is_empty() {
                 continue;
             }
 
-            let node = node_to_write_for(spec, &diagnosis.observed_by);
+            let node = node_to_write_for(spec, &finding.observed.observed_by);
             alternative.check = self.write(&spec.source, spec, node);
             alternative.lookup_command = self.write_lookups(spec, node);
         }

@@ -9,8 +9,8 @@ pub(crate) mod sentences;
 use std::collections::BTreeSet;
 
 use chrono::NaiveDateTime;
+use galera_rca_document::RemedyStep;
 use galera_rca_document::node_id::NodeId;
-use galera_rca_document::{Diagnosis, RemedyStep};
 use galera_rca_model::cluster::quorum::QuorumLoss;
 use galera_rca_model::cluster::votes::Ballot;
 use galera_rca_model::cluster::waiting::{DonorWait, RecoveryWait};
@@ -21,6 +21,7 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 
 use super::coverage::describe_lost_tail;
+use super::description::Description;
 use crate::finding::{Finding, FindingText, ObservedFault};
 
 /// The lines on which one rule fired.
@@ -59,35 +60,34 @@ impl<'a> QuorumAnswers<'a> {
         }
     }
 
-    /// Appends the answers that concern `diagnosis` to its cause, and advice on the layout to its remedies. `rule` is its
-    /// root cause, and `lines` holds the matches of its latest occurrence with their consequences.
-    pub(crate) fn explain(&self, diagnosis: &mut Diagnosis, rule: &Rule, lines: &[RuleLines<'_>]) {
-        let start = diagnosis.latest.map(|(start, _)| start - EvsTimeouts::DEFAULT.inactive);
+    /// Appends the answers that concern a fault to the cause in its `text`, and advice on the layout to its remedies. `rule`
+    /// is its root cause, and `lines` holds the matches of its latest occurrence with their consequences.
+    pub(crate) fn explain(
+        &self,
+        text: &mut Description,
+        observed: &ObservedFault,
+        rule: &Rule,
+        lines: &[RuleLines<'_>],
+    ) {
+        let start = observed.latest.map(|(start, _)| start - EvsTimeouts::DEFAULT.inactive);
         let tagged = |tags: &[Tag]| tagged_spans(lines, tags, start);
 
-        if diagnosis.in_service_since.is_none() {
-            for sentence in self.describe_lost_tails(&tagged(&[Tag::SilentDeath])) {
-                diagnosis.append_to_cause(&sentence);
-            }
+        let remarks = &mut text.cause.remarks;
+        if observed.resolved.is_none() {
+            remarks.extend(self.describe_lost_tails(&tagged(&[Tag::SilentDeath])));
         }
-        if let Some(sentence) = self.describe_unlogged_deaths(diagnosis, lines) {
-            diagnosis.append_to_cause(&sentence);
-        }
-        if let Some(sentence) = self.describe_tied_vote(&tagged(&[Tag::ApplyError, Tag::VoteError])) {
-            diagnosis.append_to_cause(&sentence);
-        }
+        remarks.extend(self.describe_unlogged_deaths(observed, rule, lines));
+        remarks.extend(self.describe_tied_vote(&tagged(&[Tag::ApplyError, Tag::VoteError])));
 
         let non_primary = tagged(&[Tag::NonPrimary, Tag::QuorumLost]);
-        if let Some(loss) = self.related_loss(diagnosis, rule, lines, &non_primary) {
-            append_loss(diagnosis, loss);
+        if let Some(loss) = self.related_loss(observed, rule, lines, &non_primary) {
+            append_loss(text, loss);
         }
 
-        let recovery = self.describe_recovery_wait(&tagged(&[Tag::WaitsForSavedView]));
-        let donor = self.describe_donor_wait(diagnosis, &tagged(&[Tag::NoDonor]));
-        let arbitrators = self.describe_reached_arbitrators(&tagged(&[Tag::WaitsForPrimary]));
-        for sentence in recovery.iter().chain(&donor).chain(&arbitrators) {
-            diagnosis.append_to_cause(sentence);
-        }
+        let remarks = &mut text.cause.remarks;
+        remarks.extend(self.describe_recovery_wait(&tagged(&[Tag::WaitsForSavedView])));
+        remarks.extend(self.describe_donor_wait(observed, &tagged(&[Tag::NoDonor])));
+        remarks.extend(self.describe_reached_arbitrators(&tagged(&[Tag::WaitsForPrimary])));
     }
 
     /// Returns a sentence for each log with one of the silent `deaths` that has lost its last lines.
@@ -104,10 +104,10 @@ impl<'a> QuorumAnswers<'a> {
         Some(sentences::tied_vote(ballot, has_arbitrator))
     }
 
-    /// Returns the latest loss of quorum that the `non_primary` lines of `diagnosis` show, or that its fault caused.
+    /// Returns the latest loss of quorum that the `non_primary` lines of a fault show, or that its fault caused.
     fn related_loss(
         &self,
-        diagnosis: &Diagnosis,
+        observed: &ObservedFault,
         rule: &Rule,
         lines: &[RuleLines<'_>],
         non_primary: &[Span],
@@ -115,16 +115,16 @@ impl<'a> QuorumAnswers<'a> {
         let is_related = |loss: &&QuorumLoss<'_>| {
             let mut moments = loss.observations.iter().map(|observation| observation.moment);
             moments.any(|moment| non_primary.iter().any(|span| contains(*span, moment)))
-                || (rule.severity >= Severity::Error && self.has_removed_member(diagnosis, lines, loss))
+                || (rule.severity >= Severity::Error && self.has_removed_member(observed, lines, loss))
         };
 
         // A member that had died before the last primary view has no part in the arithmetic.
-        let is_death = diagnosis.node_known && diagnosis.tags.contains(&Tag::ServerDeath);
+        let is_death = observed.node.is_some() && rule.has_tag(Tag::ServerDeath);
         let counts_node = |loss: &&QuorumLoss<'_>| {
-            !is_death || loss.members.iter().any(|member| diagnosis.node.contains(&NodeId::new(member.voter.name)))
+            !is_death || loss.members.iter().any(|member| observed.nodes().contains(&NodeId::new(member.voter.name)))
         };
 
-        self.losses_near(diagnosis, non_primary).iter().filter(is_related).rfind(counts_node)
+        self.losses_near(observed, non_primary).iter().filter(is_related).rfind(counts_node)
     }
 
     /// Names the members of the saved view that a node with `waiting` lines still needs. Among several such nodes, it
@@ -148,10 +148,10 @@ impl<'a> QuorumAnswers<'a> {
     }
 
     /// Says why no donor was chosen in the latest wait that overlaps one of the `refusals`.
-    fn describe_donor_wait(&self, diagnosis: &Diagnosis, refusals: &[Span]) -> Option<String> {
+    fn describe_donor_wait(&self, observed: &ObservedFault, refusals: &[Span]) -> Option<String> {
         let is_refused = |wait: &&DonorWait<'_>| refusals.iter().any(|span| overlaps(*span, wait.span));
         let wait = self.donor_waits.iter().rfind(is_refused)?;
-        sentences::donor_wait(wait, diagnosis.is_resolved())
+        sentences::donor_wait(wait, observed.resolved.is_some())
     }
 
     /// Says that the node had reached only arbitrators at the last of its `waiting` lines, if that is so.
@@ -160,24 +160,29 @@ impl<'a> QuorumAnswers<'a> {
         (!names.is_empty()).then(|| sentences::only_arbitrators(&names))
     }
 
-    /// Names the members that have died along with the nodes of `diagnosis`, although no log of theirs shows it.
-    fn describe_unlogged_deaths(&self, diagnosis: &Diagnosis, lines: &[RuleLines<'_>]) -> Option<String> {
-        let death = lines.iter().find(|lines| lines.rule.id == diagnosis.rule)?;
-        if !diagnosis.tags.contains(&Tag::ServerDeath) {
+    /// Names the members that have died along with the nodes of a fault, although no log of theirs shows it.
+    fn describe_unlogged_deaths(
+        &self,
+        observed: &ObservedFault,
+        rule: &Rule,
+        lines: &[RuleLines<'_>],
+    ) -> Option<String> {
+        let death = lines.iter().find(|lines| lines.rule.id == rule.id)?;
+        if !rule.has_tag(Tag::ServerDeath) {
             return None;
         }
         let log = &self.model.logs()[death.span.first.log];
         let mut names = self.model.members_restarted_with(log, death.process);
-        names.retain(|name| !diagnosis.node.contains(&NodeId::new(name)));
+        names.retain(|name| !observed.nodes().contains(&NodeId::new(name)));
         names.sort_unstable();
         (!names.is_empty())
             .then(|| format!("The views show that {} died too, then or later.", format_name_list(&names)))
     }
 
-    /// Returns the losses of quorum that are close enough in time to be related to `diagnosis`, whose lines about a
+    /// Returns the losses of quorum that are close enough in time to be related to a fault, whose lines about a
     /// non-primary view are `non_primary`.
-    fn losses_near(&self, diagnosis: &Diagnosis, non_primary: &[Span]) -> &[QuorumLoss<'a>] {
-        let Some((start, end)) = diagnosis.latest else { return &self.losses };
+    fn losses_near(&self, observed: &ObservedFault, non_primary: &[Span]) -> &[QuorumLoss<'a>] {
+        let Some((start, end)) = observed.latest else { return &self.losses };
         let last_line = non_primary.iter().filter_map(|span| span.last.at).fold(end, Ord::max);
         let deadline = last_line + EvsTimeouts::DEFAULT.impact_window() + CLOCK_SKEW;
         let earlier = &self.losses[..self.losses.partition_point(|loss| loss.at <= Some(deadline))];
@@ -186,17 +191,16 @@ impl<'a> QuorumAnswers<'a> {
         &earlier[earlier.partition_point(|loss| loss.at < earliest)..]
     }
 
-    /// Returns whether `diagnosis` is about what took one of the lost members down just before `loss`.
-    fn has_removed_member(&self, diagnosis: &Diagnosis, lines: &[RuleLines<'_>], loss: &QuorumLoss<'_>) -> bool {
-        let Some(((start, end), at)) = diagnosis.latest.zip(loss.at) else { return false };
-        let slack =
-            if diagnosis.in_service_since.is_some() { CLOCK_SKEW } else { EvsTimeouts::DEFAULT.impact_window() };
+    /// Returns whether a fault is about what took one of the lost members down just before `loss`.
+    fn has_removed_member(&self, observed: &ObservedFault, lines: &[RuleLines<'_>], loss: &QuorumLoss<'_>) -> bool {
+        let Some(((start, end), at)) = observed.latest.zip(loss.at) else { return false };
+        let slack = if observed.resolved.is_some() { CLOCK_SKEW } else { EvsTimeouts::DEFAULT.impact_window() };
         start <= at + CLOCK_SKEW
             && at <= end + slack
             && lines.iter().any(|lines| self.model.logs()[lines.span.first.log].cluster == loss.cluster)
             && loss
                 .lost_members()
-                .any(|member| member.fate.is_down() && diagnosis.node.contains(&NodeId::new(member.voter.name)))
+                .any(|member| member.fate.is_down() && observed.nodes().contains(&NodeId::new(member.voter.name)))
     }
 }
 
@@ -207,10 +211,10 @@ struct TextWithLoss<'a> {
 }
 
 impl FindingText for TextWithLoss<'_> {
-    fn write(&self, observed: ObservedFault) -> Diagnosis {
-        let mut diagnosis = self.text.write(observed);
-        append_loss(&mut diagnosis, &self.loss);
-        diagnosis
+    fn describe(&self, observed: &ObservedFault) -> Description {
+        let mut text = self.text.describe(observed);
+        append_loss(&mut text, &self.loss);
+        text
     }
 }
 
@@ -229,11 +233,11 @@ pub(crate) fn with_loss_of<'a>(finding: Finding<'a>, model: &ClusterModel<'a>, n
 }
 
 /// Appends the arithmetic of a loss to the cause, and advice on the layout to the remedies.
-fn append_loss(diagnosis: &mut Diagnosis, loss: &QuorumLoss<'_>) {
-    diagnosis.append_quorum_reason(sentences::quorum_loss(loss));
+fn append_loss(text: &mut Description, loss: &QuorumLoss<'_>) {
+    text.cause.add_quorum_reason(sentences::quorum_loss(loss));
 
     for flaw in loss.layout_flaws() {
-        diagnosis.remedy.push(RemedyStep::new(RemedyKind::Prevention, Risk::Low, sentences::prevention(&flaw)));
+        text.remedy.push(RemedyStep::new(RemedyKind::Prevention, Risk::Low, sentences::prevention(&flaw)));
     }
 }
 

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 
+use galera_rca_document::assessment::Assessment;
 use galera_rca_document::node_status::{Answer, NodeStatus, Sign, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Document, Effect, Source, Verdict};
+use galera_rca_document::{Diagnosis, Effect, Source, Verdict};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
@@ -19,67 +20,84 @@ use galera_rca_text::prose::format_name_list;
 /// With this many members or fewer, the failure of one can leave the others without quorum.
 const MAX_MEMBERS_WITHOUT_RESERVE: usize = 2;
 
-/// Limits the answers for the nodes by the open faults of a document, and sets its `serves` and `service`.
-pub(super) fn add_service(model: &ClusterModel<'_>, document: &mut Document) {
-    let limit = limit_from_faults(document);
-    limit_answers_of_nodes(document, limit);
-
-    let nodes = data_nodes_of_cluster(model, document);
-    let unseen = model.service_of_unseen_hosts(ClusterId::MAIN).min(limit);
-    let serves = nodes.iter().map(|status| status.serves).fold(unseen, Answer::max);
-
-    let is_asked = document.is_open_failure() || raises_doubt_about_service(document, serves);
-    let writes = match serves {
-        _ if !is_asked || document.is_cluster_down() => None,
-        Answer::No if limit == Answer::No => Some("Clients cannot write, because commits are blocked.".to_owned()),
-        Answer::ProbablyNot if limit == Answer::ProbablyNot => {
-            Some("Clients probably cannot write, because commits were blocked.".to_owned())
-        }
-        Answer::Unknown if limit == Answer::Unknown => Some("Clients may be blocked or get errors.".to_owned()),
-        _ => Some(describe_writes(model, document, &nodes, serves)),
-    };
-
-    let is_one_cluster_serving = is_asked && serves >= Answer::Probably && !has_split(document);
-    document.has_no_reserve =
-        is_one_cluster_serving && has_no_reserve(model, document) && !has_one_member_left(model, document);
-
-    let sentences = Vec::from_iter(writes.into_iter().chain(describe_unseen_hosts(model)));
-    document.serves = serves;
-    document.service = (!sentences.is_empty()).then(|| sentences.join(" "));
+/// Whether clients can write. The fields are described at those of [`galera_rca_document::Document`].
+pub(crate) struct Service {
+    pub serves: Answer,
+    pub description: Option<String>,
+    pub has_no_reserve: bool,
 }
 
-/// Lowers the answer for each node to `limit`, and further for a node that has not logged the start of a peer.
-fn limit_answers_of_nodes(document: &mut Document, limit: Answer) {
-    for status in document.now.iter_mut().filter(|status| status.serves > limit) {
-        (status.serves, status.because) = (limit, Sign::OpenFault);
+/// What the open faults say against the service of nodes that appear to serve.
+pub(super) struct Limit {
+    highest: Answer,
+    /// The earliest time at which a server can have started whose connections every peer has refused.
+    refused_start: Option<NaiveDateTime>,
+}
+
+impl Limit {
+    pub(super) fn new(facts: &Assessment<'_>) -> Self {
+        Self { highest: limit_from_faults(facts), refused_start: start_without_peers(facts) }
     }
 
-    // A running server logs the connection of a starting peer.
-    let refused_start = start_without_peers(document);
-    for status in &mut document.now {
-        let is_presumed_serving = status.serves == Answer::Probably && status.state == OperationalState::Unknown;
-        if is_presumed_serving && status.as_of.map(ReportTimestamp::instant) < refused_start {
-            (status.serves, status.because) = (Answer::ProbablyNot, Sign::MissedEvent);
+    /// Lowers the answer for each of `nodes`, and further for a node that has not logged the start of a peer.
+    pub(super) fn apply(&self, nodes: &mut [NodeStatus]) {
+        for status in nodes {
+            if status.serves > self.highest {
+                (status.serves, status.because) = (self.highest, Sign::OpenFault);
+            }
+
+            // A running server logs the connection of a starting peer.
+            let is_presumed_serving = status.serves == Answer::Probably && status.state == OperationalState::Unknown;
+            if is_presumed_serving && status.as_of.map(ReportTimestamp::instant) < self.refused_start {
+                (status.serves, status.because) = (Answer::ProbablyNot, Sign::MissedEvent);
+            }
         }
+    }
+}
+
+impl Service {
+    /// Combines the answers for the nodes, to which `limit` has been applied.
+    pub(super) fn new(model: &ClusterModel<'_>, facts: &Assessment<'_>, limit: &Limit) -> Self {
+        let (limit, nodes) = (limit.highest, data_nodes_of_cluster(model, facts));
+        let unseen = model.service_of_unseen_hosts(ClusterId::MAIN).min(limit);
+        let serves = nodes.iter().map(|status| status.serves).fold(unseen, Answer::max);
+
+        let is_asked = facts.is_open_failure() || raises_doubt_about_service(facts, serves);
+        let writes = match serves {
+            _ if !is_asked || facts.is_cluster_down() => None,
+            Answer::No if limit == Answer::No => Some("Clients cannot write, because commits are blocked.".to_owned()),
+            Answer::ProbablyNot if limit == Answer::ProbablyNot => {
+                Some("Clients probably cannot write, because commits were blocked.".to_owned())
+            }
+            Answer::Unknown if limit == Answer::Unknown => Some("Clients may be blocked or get errors.".to_owned()),
+            _ => Some(describe_writes(model, facts, &nodes, serves)),
+        };
+
+        let is_one_cluster_serving = is_asked && serves >= Answer::Probably && !has_split(facts);
+        let has_no_reserve =
+            is_one_cluster_serving && has_no_reserve(model, facts) && !has_one_member_left(model, facts);
+
+        let sentences = Vec::from_iter(writes.into_iter().chain(describe_unseen_hosts(model)));
+        Self { serves, description: (!sentences.is_empty()).then(|| sentences.join(" ")), has_no_reserve }
     }
 }
 
 /// Returns the states of the nodes that count for the answer: no arbitrators, excluded nodes or nodes of other
 /// clusters.
-fn data_nodes_of_cluster<'d>(model: &ClusterModel<'_>, document: &'d Document) -> Vec<&'d NodeStatus> {
+fn data_nodes_of_cluster<'d>(model: &ClusterModel<'_>, facts: &Assessment<'d>) -> Vec<&'d NodeStatus> {
     // Logs that share no view are those of different clusters in the model.
     let is_foreign =
-        |node: &&NodeHistory<'_>| node.is_arbitrator || (node.cluster != ClusterId::MAIN && !has_split(document));
+        |node: &&NodeHistory<'_>| node.is_arbitrator || (node.cluster != ClusterId::MAIN && !has_split(facts));
     let foreign = Vec::from_iter(model.nodes().filter(is_foreign).map(NodeHistory::id));
 
-    document.now.iter().filter(|status| !foreign.contains(&status.node) && !status.excluded).collect()
+    facts.now.iter().filter(|status| !foreign.contains(&status.node) && !status.excluded).collect()
 }
 
 /// Returns the highest answer that the open faults allow. A node can be Synced while its clients are blocked or get errors,
 /// which only a rule knows.
-fn limit_from_faults(document: &Document) -> Answer {
+fn limit_from_faults(facts: &Assessment<'_>) -> Answer {
     let has_left = |status: &NodeStatus| status.state == OperationalState::Disconnected || status.state.has_ended();
-    let is_out = |node: &NodeId| document.now.iter().any(|status| status.node == *node && has_left(status));
+    let is_out = |node: &NodeId| facts.now.iter().any(|status| status.node == *node && has_left(status));
     let fails_clients = |diagnosis: &Diagnosis| {
         let is_between_nodes = diagnosis.is_obstacle()
             || diagnosis.source == Source::Check
@@ -89,10 +107,10 @@ fn limit_from_faults(document: &Document) -> Answer {
             && !(diagnosis.node_known && diagnosis.nodes().all(is_out))
     };
 
-    if document.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none()) {
+    if facts.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none()) {
         // A server logs nothing when it commits again.
-        if document.has_only_logs() { Answer::ProbablyNot } else { Answer::No }
-    } else if !has_split(document) && document.diagnoses.iter().any(fails_clients) {
+        if facts.has_only_logs() { Answer::ProbablyNot } else { Answer::No }
+    } else if !has_split(facts) && facts.diagnoses.iter().any(fails_clients) {
         Answer::Unknown
     } else {
         Answer::Yes
@@ -101,34 +119,34 @@ fn limit_from_faults(document: &Document) -> Answer {
 
 /// Returns the earliest time at which a server can have started whose connections every peer has refused, if that is an
 /// open fault.
-fn start_without_peers(document: &Document) -> Option<NaiveDateTime> {
-    let with_tag = |tag| document.diagnoses.iter().find(|found| found.effect.is_some() && found.tags.contains(&tag));
+fn start_without_peers(facts: &Assessment<'_>) -> Option<NaiveDateTime> {
+    let with_tag = |tag| facts.diagnoses.iter().find(|found| found.effect.is_some() && found.tags.contains(&tag));
     let refused = with_tag(Tag::FoundNoPeer).filter(|_| with_tag(Tag::UnansweredStart).is_none())?;
-    Some(refused.latest?.0 - MAX_RETRY_TIME)
+    Some(refused.latest?.from.instant() - MAX_RETRY_TIME)
 }
 
-fn has_split(document: &Document) -> bool {
-    document.diagnoses.iter().any(|diagnosis| diagnosis.effect.is_some() && diagnosis.tags.contains(&Tag::SplitBrain))
+fn has_split(facts: &Assessment<'_>) -> bool {
+    facts.diagnoses.iter().any(|diagnosis| diagnosis.effect.is_some() && diagnosis.tags.contains(&Tag::SplitBrain))
 }
 
-/// Returns whether a document without a failure has a warning or a stopped member beside nodes that are Synced now.
-fn raises_doubt_about_service(document: &Document, serves: Answer) -> bool {
-    let has_state = |state| document.now.iter().any(|status| status.state == state);
-    let is_about_present = document.describes_present();
-    let has_warning = document.verdict == Verdict::Warning && has_state(OperationalState::Synced);
+/// Returns whether a result without a failure has a warning or a stopped member beside nodes that are Synced now.
+fn raises_doubt_about_service(facts: &Assessment<'_>, serves: Answer) -> bool {
+    let has_state = |state| facts.now.iter().any(|status| status.state == state);
+    let is_about_present = facts.describes_present();
+    let has_warning = facts.verdict == Verdict::Warning && has_state(OperationalState::Synced);
     let lacks_member = has_state(OperationalState::Stopped) || has_state(OperationalState::Disconnected);
-    is_about_present && (has_warning || document.has_unlogged_deaths() || (serves >= Answer::Probably && lacks_member))
+    is_about_present && (has_warning || facts.has_unlogged_deaths() || (serves >= Answer::Probably && lacks_member))
 }
 
 /// Writes the answer `serves` for a cluster with these data `nodes`.
-fn describe_writes(model: &ClusterModel<'_>, document: &Document, nodes: &[&NodeStatus], serves: Answer) -> String {
+fn describe_writes(model: &ClusterModel<'_>, facts: &Assessment<'_>, nodes: &[&NodeStatus], serves: Answer) -> String {
     let with_answer = |answer| Vec::from_iter(nodes.iter().copied().filter(|status| status.serves == answer));
     let standalone = Vec::from_iter(nodes.iter().copied().filter(|node| node.state == OperationalState::Standalone));
     let (mut out, open) = (with_answer(Answer::No), with_answer(Answer::Unknown));
     out.retain(|node| node.state != OperationalState::Standalone);
 
     let answer = match serves {
-        Answer::Yes | Answer::Probably => describe_serving_nodes(model, document, nodes),
+        Answer::Yes | Answer::Probably => describe_serving_nodes(model, facts, nodes),
         Answer::Unknown if out.is_empty() && !standalone.is_empty() => {
             "Clients can perhaps write to the cluster.".to_owned()
         }
@@ -176,7 +194,7 @@ fn describe_signs(nodes: &[&NodeStatus]) -> String {
 }
 
 /// Says on which of `nodes` clients can write, and what may stop those writes.
-fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: &[&NodeStatus]) -> String {
+fn describe_serving_nodes(model: &ClusterModel<'_>, facts: &Assessment<'_>, nodes: &[&NodeStatus]) -> String {
     let select =
         |is_wanted: fn(&NodeStatus) -> bool| Vec::from_iter(nodes.iter().copied().filter(|node| is_wanted(node)));
     let certain = select(|node| node.serves == Answer::Yes);
@@ -189,7 +207,7 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
         let sides = sides.join("; ");
         return format!("Clients {can} write on separate sides ({sides}), which do not replicate to each other.");
     }
-    if has_split(document) && have_different_histories(model, &serving) {
+    if has_split(facts) && have_different_histories(model, &serving) {
         return format!("Clients {can} write on {}, which are not all in the same cluster.", join_as_prose(&serving));
     }
 
@@ -207,12 +225,12 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
         Some(crash_loop) => {
             format!(". Each exit of {} can stop writes", sanitize(&format_name_list(&crash_loop.looping)))
         }
-        None if has_one_member_left(model, document) && is_dated => " alone. If it fails, all writes stop".to_owned(),
-        None if has_one_member_left(model, document) => " only. If it fails, all writes stop".to_owned(),
-        None if document.diagnoses.iter().any(|found| found.tags.contains(&Tag::SlowCommits)) => {
+        None if has_one_member_left(model, facts) && is_dated => " alone. If it fails, all writes stop".to_owned(),
+        None if has_one_member_left(model, facts) => " only. If it fails, all writes stop".to_owned(),
+        None if facts.diagnoses.iter().any(|found| found.tags.contains(&Tag::SlowCommits)) => {
             ", but commits are slow".to_owned()
         }
-        None => describe_relay(model, document).unwrap_or_default(),
+        None => describe_relay(model, facts).unwrap_or_default(),
     };
     format!("{answer}{remark}.")
 }
@@ -267,27 +285,27 @@ fn have_different_histories(model: &ClusterModel<'_>, serving: &[&NodeStatus]) -
 }
 
 /// Returns whether the cluster has several members, and all data nodes but one are known to have left it.
-fn has_one_member_left(model: &ClusterModel<'_>, document: &Document) -> bool {
+fn has_one_member_left(model: &ClusterModel<'_>, facts: &Assessment<'_>) -> bool {
     let is_data_node = |status: &&NodeStatus| !model.is_arbitrator_by_id(ClusterId::MAIN, &status.node);
     // These nodes still receive the writes.
     let has_left = |status: &&NodeStatus| status.serves == Answer::No && !status.is_member_without_service();
-    document.now.len() > 1
-        && document.now.iter().filter(is_data_node).filter(|status| !has_left(status)).count() == 1
+    facts.now.len() > 1
+        && facts.now.iter().filter(is_data_node).filter(|status| !has_left(status)).count() == 1
         && model.service_of_unseen_hosts(ClusterId::MAIN) == Answer::No
 }
 
 /// Returns whether a member is out, and the primary component is too small to survive the loss of another one.
-fn has_no_reserve(model: &ClusterModel<'_>, document: &Document) -> bool {
+fn has_no_reserve(model: &ClusterModel<'_>, facts: &Assessment<'_>) -> bool {
     let members = model.data_nodes_of(ClusterId::MAIN).filter(|node| node.is_serving());
     let size = members.filter_map(|node| model.log_of(node)?.primary_component_size()).min();
-    document.now.iter().any(|status| status.serves < Answer::Probably)
+    facts.now.iter().any(|status| status.serves < Answer::Probably)
         && size.is_some_and(|size| size <= MAX_MEMBERS_WITHOUT_RESERVE)
 }
 
 /// Names the members that reach each other only through a third one, because of their certificates.
-fn describe_relay(model: &ClusterModel<'_>, document: &Document) -> Option<String> {
-    let is_about_tls = document.diagnoses.iter().any(|found| !found.is_resolved() && found.tags.contains(&Tag::Tls))
-        && document.now.iter().all(|status| status.serves >= Answer::Probably);
+fn describe_relay(model: &ClusterModel<'_>, facts: &Assessment<'_>) -> Option<String> {
+    let is_about_tls = facts.diagnoses.iter().any(|found| !found.is_resolved() && found.tags.contains(&Tag::Tls))
+        && facts.now.iter().all(|status| status.serves >= Answer::Probably);
     let names =
         Vec::from_iter(model.nodes().filter(|node| is_about_tls && model.needs_relay(node)).map(|node| node.name));
     let names = sanitize(&format_name_list(Some(&names[..]).filter(|names| names.len() > 1)?));

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
-use galera_rca_document::Document;
+use galera_rca_document::Diagnosis;
 use galera_rca_document::incident::{Availability, Incident, IncidentTotals, NodeAvailability, RecurringCause};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::cluster::coverage::Coverage;
@@ -28,15 +28,16 @@ struct Period {
 }
 
 /// Returns the totals of the main cluster within the requested time range, and those of the other clusters.
-pub(in crate::diagnose) fn totals(
+pub(crate) fn totals(
     table: &RuleTable,
     model: &ClusterModel<'_>,
-    document: &Document,
+    incidents: &[Incident],
+    diagnoses: &[Diagnosis],
     read: ReadSummary,
 ) -> (Option<IncidentTotals>, Vec<IncidentTotals>) {
     let of_members = model.logs().iter().filter(|log| log.is_member() && log.cluster != ClusterId::MAIN);
     let others = BTreeSet::from_iter(of_members.map(|log| log.cluster));
-    let totals_of = |cluster| totals_of_cluster(table, model, cluster, document, read);
+    let totals_of = |cluster| totals_of_cluster(table, model, cluster, incidents, diagnoses, read);
     (totals_of(ClusterId::MAIN), others.into_iter().filter_map(totals_of).collect())
 }
 
@@ -45,10 +46,11 @@ fn totals_of_cluster(
     table: &RuleTable,
     model: &ClusterModel<'_>,
     cluster: ClusterId,
-    document: &Document,
+    incidents: &[Incident],
+    diagnoses: &[Diagnosis],
     read: ReadSummary,
 ) -> Option<IncidentTotals> {
-    let incidents = Vec::from_iter(document.incidents.iter().filter(|incident| incident.cluster == cluster));
+    let incidents = Vec::from_iter(incidents.iter().filter(|incident| incident.cluster == cluster));
     let without_service =
         incidents.iter().flat_map(|incident| incident.cluster_outages.iter().chain(&incident.blocked_commits));
     let without_service = Vec::from_iter(without_service.map(|period| downtime(period.from, period.to)));
@@ -77,7 +79,7 @@ fn totals_of_cluster(
         nodes: nodes.collect(),
         gaps: describe_gaps(model, cluster, forgotten_until.filter(|until| *until > covered.from), confirmed_until),
         ssts,
-        recurring: recurring_causes(document, &incidents),
+        recurring: recurring_causes(diagnoses, &incidents),
     })
 }
 
@@ -239,10 +241,10 @@ fn format_time(time: NaiveDateTime) -> String {
     ReportTimestamp::from(time).format_date_time()
 }
 
-fn recurring_causes(document: &Document, incidents: &[&Incident]) -> Vec<RecurringCause> {
+fn recurring_causes(diagnoses: &[Diagnosis], incidents: &[&Incident]) -> Vec<RecurringCause> {
     let mut by_rule: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
     for incident in incidents {
-        if let Some(root) = document.root_cause_of(incident) {
+        if let Some(root) = incident.root.and_then(|rank| diagnoses.get(rank - 1)) {
             by_rule.entry(&root.rule).or_default().push(incident.number);
         }
     }

@@ -7,7 +7,7 @@ use galera_rca_model::cluster::data_history::{Formation, Loss, LossCause, Writes
 use galera_rca_text::prose::{capitalized, format_name_list};
 
 /// Returns the kind under which reports list a change.
-pub(in crate::diagnose) fn kind_of(change: &Change<'_>) -> EventKind {
+pub(crate) fn kind_of(change: &Change<'_>) -> EventKind {
     match change {
         Change::Stopped => EventKind::Stop,
         Change::Killed { .. } => EventKind::Kill,

@@ -16,7 +16,7 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 
 use super::RankedFault;
-use crate::diagnose::incidents::{ListedIncident, incident_of};
+use crate::answer::incidents::{ListedIncident, incident_of};
 use crate::group::faults::Fault;
 
 /// The events of each listed incident, in chronological order.
@@ -231,7 +231,7 @@ fn may_explain(ranked: &RankedFault<'_, '_>, event: &ChainEvent<'_>) -> bool {
     let is_error = root.severity >= Severity::Error;
 
     match &event.change {
-        Change::StartFailed => is_error && event.nodes.iter().any(|name| ranked.mentions(&NodeId::new(name))),
+        Change::StartFailed => is_error && event.nodes.iter().any(|name| ranked.fault.mentions(&NodeId::new(name))),
         Change::TransferFailed(transfer) => {
             !is_about_component && (is_about_node || transfer.donor.is_some_and(is_at_fault))
         }

@@ -3,7 +3,6 @@
 mod crashes;
 
 use chrono::TimeDelta;
-use galera_rca_document::Document;
 use galera_rca_document::data::{DataPosition, DataReport, DataScope, DataStatement};
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::incident::Incident;
@@ -18,10 +17,11 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::CLOCK_SKEW;
-use galera_rca_plan::Action;
-use galera_rca_plan::ClusterState;
 use galera_rca_plan::state::Node;
+use galera_rca_plan::{Action, ClusterState, FixOutline};
 
+use crate::planning::Recovery;
+use crate::write::diagnosis::FaultDetails;
 use crate::write::history::log_position;
 use galera_rca_model::platform::detect_platform;
 use galera_rca_text::node_id::NodeId;
@@ -36,8 +36,12 @@ const NONE_LOST_IN_INCIDENT: &str =
     "the positions of the nodes show that no transaction was discarded in this incident.";
 
 /// Returns the report for the cluster with the most urgent answer, or `None` if the evidence shows no position at all.
-/// Also gives each of `incidents` its own answer.
-pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) -> Option<DataReport> {
+/// Also gives each of `incidents` its own answer. `details` are those of the diagnoses, in rank order.
+pub(super) fn report(
+    model: &ClusterModel<'_>,
+    incidents: &mut [Incident],
+    details: &[FaultDetails],
+) -> Option<DataReport> {
     let histories = model.data_histories();
     for (cluster, history) in histories {
         let of_cluster = incidents.iter_mut().filter(|incident| incident.cluster == *cluster);
@@ -45,68 +49,81 @@ pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) 
     }
 
     // Another cluster's "unknown" must not displace the answer for the main one.
-    let (cluster, history) = histories.iter().min_by_key(|(_, history)| history.answer().min(DataAnswer::Unknown))?;
-    ReportWriter { model, cluster: *cluster, history }.report()
+    let most_urgent = histories.iter().min_by_key(|(_, history)| history.answer().min(DataAnswer::Unknown));
+    let mut report =
+        most_urgent.and_then(|(cluster, history)| ReportWriter { model, cluster: *cluster, history }.report());
+
+    // The positions of the nodes are equal even if their rows differ, which only the origin of an inconsistency shows.
+    for (details, rank) in details.iter().zip(1..) {
+        let Some(statement) = details.origin.as_ref().and_then(|origin| origin.data.as_ref()) else { continue };
+        for incident in incidents.iter_mut().filter(|incident| incident.diagnoses.contains(&rank)) {
+            if incident.data.as_ref().is_none_or(|known| statement.answer < known.answer) {
+                incident.data = Some(statement.clone());
+            }
+        }
+        if let Some(report) = report.as_mut().filter(|report| statement.answer < report.answer) {
+            report.statements.retain(|known| known.answer < DataAnswer::Unknown);
+            report.answer = statement.answer;
+            report.statements.insert(0, statement.clone());
+        }
+    }
+    report
 }
 
-/// Corrects the statement that a stopped cluster has lost nothing, if the plan cannot use the most advanced node because
-/// its files are damaged. `state` has the results of the diagnoses, which the history of the data does not read.
-pub(crate) fn account_for_damaged_files(document: &mut Document, state: &ClusterState) {
-    let Some(report) = document.data.as_mut().filter(|report| report.answer == DataAnswer::NoneLost) else { return };
+/// Returns `report` and `incidents`, without a denial of a loss that the plan contradicts. The history of the data knows
+/// only positions, and neither damaged files nor rows that were never replicated.
+pub(crate) fn with_plan(
+    report: Option<DataReport>,
+    mut incidents: Vec<Incident>,
+    recovery: &Recovery,
+) -> (Option<DataReport>, Vec<Incident>) {
+    let denies_loss = report.as_ref().is_some_and(|report| report.answer == DataAnswer::NoneLost);
+    let statements = [about_damaged_files(&recovery.repairs.state), about_saved_rows(recovery.fix.as_ref())];
+    let worst = statements.into_iter().flatten().min_by_key(|statement| statement.answer);
+    let Some(statement) = worst.filter(|_| denies_loss) else { return (report, incidents) };
+
+    for incident in incidents.iter_mut().filter(|incident| incident.is_open && statement.answer != DataAnswer::NoneLost)
+    {
+        incident.data = Some(statement.clone());
+    }
+    (report.map(|report| DataReport { answer: statement.answer, statements: vec![statement], ..report }), incidents)
+}
+
+/// Returns the statement about a stopped cluster whose most advanced node has damaged files.
+fn about_damaged_files(state: &ClusterState) -> Option<DataStatement> {
     if state.nodes.iter().any(|node| node.condition.accepts_connections()) {
-        return;
+        return None;
     }
 
-    let Some((damaged, last_seqno)) = most_advanced_node(state, Node::is_damaged) else { return };
-    let usable = most_advanced_node(state, |node| !node.is_damaged());
-
+    let (damaged, last_seqno) = most_advanced_node(state, Node::is_damaged)?;
     let is_last_member = state.last_member.as_ref() == Some(damaged);
     let has_copy =
         |seqno| seqno >= last_seqno || (is_last_member && has_transactions_of_last_member(Some(seqno), last_seqno));
-    let (answer, nodes, text) = match usable {
-        Some((_, seqno)) if seqno > last_seqno => return,
+
+    match most_advanced_node(state, |node| !node.is_damaged()) {
+        Some((_, seqno)) if seqno > last_seqno => None,
         Some((node, seqno)) if has_copy(seqno) => {
-            (DataAnswer::NoneLost, Vec::new(), format!("{node} (seqno {seqno}) has all transactions."))
+            Some(current_statement(DataAnswer::NoneLost, &[], &format!("{node} (seqno {seqno}) has all transactions.")))
         }
         _ => {
             let text = format!(
                 "the files of {damaged} (seqno {last_seqno}) are damaged, and no other node is known to have all of its transactions."
             );
-            (DataAnswer::MayBeLost, vec![damaged.clone()], text)
-        }
-    };
-
-    let text = format!("{}: {text}", label_of(answer));
-    let statement =
-        DataStatement { answer, nodes, text, evidence: Vec::new(), is_current: true, scope: DataScope::Transactions };
-
-    if answer != DataAnswer::NoneLost {
-        for incident in document.incidents.iter_mut().filter(|incident| incident.is_open) {
-            incident.data = Some(statement.clone());
+            Some(current_statement(DataAnswer::MayBeLost, std::slice::from_ref(damaged), &text))
         }
     }
-    report.answer = answer;
-    report.statements = vec![statement];
 }
 
-/// Withdraws the statement that nothing is lost, if FIX has a person recover the rows that only one node may have. Equal
-/// positions do not show equal rows.
-pub(crate) fn account_for_saved_rows(document: &mut Document) {
-    let mut items = document.fix.iter().flat_map(|fix| &fix.items);
-    let Some(merge) = items.find(|item| item.action == Action::Merge) else { return };
-    let Some(report) = document.data.as_mut().filter(|report| report.answer == DataAnswer::NoneLost) else { return };
+/// Returns the statement about the rows that only one node may have, if `fix` has a person recover them.
+fn about_saved_rows(fix: Option<&FixOutline>) -> Option<DataStatement> {
+    let merge = fix?.items.iter().find(|item| item.action == Action::Merge)?;
+    let text = format!("{} may have rows that the other nodes lack.", format_name_list(&merge.nodes));
+    Some(current_statement(DataAnswer::Unknown, &merge.nodes, &text))
+}
 
-    let (answer, nodes) = (DataAnswer::Unknown, merge.nodes.clone());
-    let text = format!("{}: {} may have rows that the other nodes lack.", label_of(answer), format_name_list(&nodes));
-    report.answer = answer;
-    report.statements = vec![DataStatement {
-        answer,
-        nodes,
-        text,
-        evidence: Vec::new(),
-        is_current: true,
-        scope: DataScope::Transactions,
-    }];
+fn current_statement(answer: DataAnswer, nodes: &[NodeId], text: &str) -> DataStatement {
+    let (nodes, text) = (nodes.to_vec(), format!("{}: {text}", label_of(answer)));
+    DataStatement { answer, nodes, text, evidence: Vec::new(), is_current: true, scope: DataScope::Transactions }
 }
 
 /// Returns the id and the seqno of the first node that has the highest seqno among the candidates.

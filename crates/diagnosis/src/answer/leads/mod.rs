@@ -13,22 +13,24 @@ mod differences;
 mod lines;
 mod own_settings;
 
-use galera_rca_document::explanation::{FaultKind, Reason};
+use galera_rca_document::explanation::Reason;
+use galera_rca_document::headline::Headline;
 use galera_rca_document::lead::{Lead, LeadKind};
 use galera_rca_document::node_status::Answer;
-use galera_rca_document::{ConfidenceLevel, Diagnosis, Document, Evidence, EvidenceRole, RemedyStep, Source, Verdict};
+use galera_rca_document::{ConfidenceLevel, Diagnosis, Evidence, EvidenceRole, RemedyStep, Source};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::unusual::UnusualLines;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_rules::schema::{RemedyKind, Risk, Role};
-use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
-use galera_rca_text::prose::format_name_list;
 
+use super::Facts;
+use super::headline::has_refuted_cause;
 use crate::check::NodeEvidence;
-use crate::diagnose::OpenFaults;
+use crate::diagnose::kind::FaultKind;
+use crate::write::causes::HeadlineEnding;
 
 const MAX_LEADS: usize = 5;
 
@@ -64,86 +66,85 @@ impl<'a> Failure<'a> {
     }
 }
 
-/// Adds the leads to a document that has its headline, and their read-only checks to `open`.
-pub(super) fn add_leads<'a>(
-    document: &mut Document,
-    open: &mut OpenFaults,
-    table: &RuleTable,
-    model: &'a ClusterModel<'a>,
-    evidence: &'a NodeEvidence<'a>,
-) {
-    open.inspections.extend(contradictions::mount_checks(model, &evidence.configurations));
-    if document.headline_diagnosis().is_none() {
-        document.leads = lines::of_unknown_errors(document);
-    }
-
-    let is_only_forecast = !document.startup.is_empty() && !open.is_cluster_failure;
-    if document.verdict != Verdict::Failure || document.describes_past() || is_only_forecast {
-        return;
-    }
-
-    let unusual = UnusualLines::new(table, model.logs());
-    lines::doubt_failures_beside_unknown_errors(document, model, &unusual);
-
-    if let Some(failure) = find_failure(document, model, evidence) {
-        add_leads_without_cause(document, open, &failure, &unusual);
-    } else if let Some(failure) = find_failure_with_likely_cause(document, model, evidence) {
-        let settings = own_settings::find(&failure);
-        document.leads = differences::find(&failure, &settings);
-        document.leads.truncate(MAX_LEADS);
-        open.inspections.extend(own_settings::to_check(&failure, &settings));
-    }
+/// The observations about a failure without a proven cause.
+#[derive(Default)]
+pub(crate) struct Leads {
+    pub leads: Vec<Lead>,
+    /// The read-only steps of the plan that belong to no fault.
+    pub inspections: Vec<RemedyStep>,
+    /// How the headline says that the cause is not known, if it is not.
+    pub missing_cause: Option<HeadlineEnding>,
 }
 
-/// Adds the leads of all kinds and their checks, and says in the headline that the cause of `failure` is not known.
-fn add_leads_without_cause(
-    document: &mut Document,
-    open: &mut OpenFaults,
-    failure: &Failure<'_>,
-    unusual: &UnusualLines<'_>,
-) {
-    let (mut leads, mut checks) = contradictions::find(failure);
-    let settings = own_settings::find(failure);
-    if checks.is_empty() {
-        checks.extend(own_settings::to_check(failure, &settings));
+impl Leads {
+    /// Finds the leads for `headline`. `unusual` is present if that is about a present failure.
+    pub(super) fn find<'a>(
+        facts: &Facts<'_>,
+        headline: &Headline,
+        model: &'a ClusterModel<'a>,
+        evidence: &'a NodeEvidence<'a>,
+        unusual: Option<&UnusualLines<'_>>,
+    ) -> Self {
+        let first = facts.diagnosis_of(headline);
+        let of_failure = unusual.and_then(|unusual| match find_failure(facts, first, model, evidence) {
+            Some(failure) => Some(Self::without_cause(facts, first, &failure, unusual)),
+            None => find_failure_with_likely_cause(first?, model, evidence)
+                .map(|failure| Self::beside_likely_cause(&failure)),
+        });
+        let of_errors =
+            || if first.is_none() { lines::of_unknown_errors(&facts.situation.unexplained) } else { Vec::new() };
+
+        let mut found = of_failure.unwrap_or_else(|| Self { leads: of_errors(), ..Self::default() });
+        found.inspections.splice(0..0, contradictions::mount_checks(model, &evidence.configurations));
+        found
     }
 
-    let mut lines = lines::find(failure, document, unusual);
-    let further_lines = lines.split_off(lines.len().min(PLACES_FOR_LINES));
-    leads.extend(
-        lines.into_iter().chain(changes::find(failure, &document.changes)).chain(differences::find(failure, &settings)),
-    );
-
-    let free_places = MAX_LEADS.saturating_sub(leads.len());
-    let end_of_lines =
-        leads.partition_point(|lead| matches!(lead.kind, LeadKind::Contradiction | LeadKind::UnusualLine));
-    leads.splice(end_of_lines..end_of_lines, further_lines.into_iter().take(free_places));
-    leads.truncate(MAX_LEADS);
-
-    let remark = describe_missing_cause(document, failure);
-    document.headline.text += &remark;
-    if !leads.is_empty() {
-        open.inspections.push(step_to_examine(&leads));
+    /// Returns how the nodes of `failure` differ from their peers.
+    fn beside_likely_cause(failure: &Failure<'_>) -> Self {
+        let settings = own_settings::find(failure);
+        let mut leads = differences::find(failure, &settings);
+        leads.truncate(MAX_LEADS);
+        Self { leads, inspections: Vec::from_iter(own_settings::to_check(failure, &settings)), missing_cause: None }
     }
-    open.inspections.extend(checks);
 
-    // Commands and services are usual on every host, so the plan does not depend on them.
-    leads.extend(changes::find_activity(failure, &document.changes));
-    leads.truncate(MAX_LEADS);
-    document.leads = leads;
-}
-
-/// Returns the end of the headline, which says that `failure` has no proven cause.
-fn describe_missing_cause(document: &Document, failure: &Failure<'_>) -> String {
-    match document.headline_diagnosis().filter(|first| is_unproven(document, first)) {
-        // The headline says so already.
-        Some(first) if document.has_refuted_cause(first) => String::new(),
-        Some(first) if first.role == Some(Role::Cause) => "; an unrecognized error may be the cause".to_owned(),
-        Some(_) => "; the cause is not known".to_owned(),
-        None => {
-            let nodes = Vec::from_iter(failure.nodes.iter().map(|node| node.id()));
-            format!("; no cause is known for {}", format_name_list(&nodes))
+    /// Returns the leads of all kinds, with their checks. `first` is the diagnosis of the headline.
+    fn without_cause(
+        facts: &Facts<'_>,
+        first: Option<&Diagnosis>,
+        failure: &Failure<'_>,
+        unusual: &UnusualLines<'_>,
+    ) -> Self {
+        let (mut leads, mut checks) = contradictions::find(failure);
+        let (settings, changes) = (own_settings::find(failure), &facts.situation.changes);
+        if checks.is_empty() {
+            checks.extend(own_settings::to_check(failure, &settings));
         }
+
+        let mut lines = lines::find(failure, &facts.faults[..facts.listed], first, unusual);
+        let further_lines = lines.split_off(lines.len().min(PLACES_FOR_LINES));
+        leads.extend(
+            lines.into_iter().chain(changes::find(failure, changes)).chain(differences::find(failure, &settings)),
+        );
+
+        let free_places = MAX_LEADS.saturating_sub(leads.len());
+        let end_of_lines =
+            leads.partition_point(|lead| matches!(lead.kind, LeadKind::Contradiction | LeadKind::UnusualLine));
+        leads.splice(end_of_lines..end_of_lines, further_lines.into_iter().take(free_places));
+        leads.truncate(MAX_LEADS);
+        let inspections = (!leads.is_empty()).then(|| step_to_examine(&leads)).into_iter().chain(checks).collect();
+
+        // Commands and services are usual on every host, so the plan does not depend on them.
+        leads.extend(changes::find_activity(failure, changes));
+        leads.truncate(MAX_LEADS);
+
+        let missing_cause = match first.filter(|first| is_unproven(facts, first)) {
+            // The headline says so already.
+            Some(first) if has_refuted_cause(&facts.assessment(), first) => None,
+            Some(first) if first.role == Some(Role::Cause) => Some(HeadlineEnding::UnrecognizedError),
+            Some(_) => Some(HeadlineEnding::UnknownCause),
+            None => Some(HeadlineEnding::NoCauseFor(failure.nodes.iter().map(|node| node.id()).collect())),
+        };
+        Self { leads, inspections, missing_cause }
     }
 }
 
@@ -156,30 +157,33 @@ fn step_to_examine(leads: &[Lead]) -> RemedyStep {
 }
 
 /// Returns whether a diagnosis reports a failure without its reason.
-fn is_unproven(document: &Document, diagnosis: &Diagnosis) -> bool {
-    let unknown = document.explanation.nodes_kept_out_by(&Reason::Unknown);
+fn is_unproven(facts: &Facts<'_>, diagnosis: &Diagnosis) -> bool {
+    let fault = facts.fault_of(diagnosis);
+    let unknown = facts.explanation.nodes_kept_out_by(&Reason::Unknown);
     let is_on_unexplained_node = diagnosis.nodes().any(|node| unknown.contains(&node));
-    let gives_no_reason = match diagnosis.kind {
+    let gives_no_reason = match fault.kind {
         FaultKind::Cause | FaultKind::Death => false,
         FaultKind::State => is_on_unexplained_node,
         FaultKind::Symptom if diagnosis.tags.contains(&Tag::Bootstrap) => false,
         FaultKind::Symptom => is_on_unexplained_node || diagnosis.is_symptom() || diagnosis.follows_error,
     };
-    diagnosis.effect.is_some() && (gives_no_reason || diagnosis.is_beside_unknown_error)
+    diagnosis.effect.is_some() && (gives_no_reason || fault.is_beside_unknown_error)
 }
 
 /// Returns the open failure that has no proven cause, if there is one.
 fn find_failure<'a>(
-    document: &Document,
+    facts: &Facts<'_>,
+    first: Option<&Diagnosis>,
     model: &'a ClusterModel<'a>,
     evidence: &'a NodeEvidence<'a>,
 ) -> Option<Failure<'a>> {
-    let unproven = Vec::from_iter(document.diagnoses.iter().filter(|diagnosis| is_unproven(document, diagnosis)));
+    let unproven =
+        Vec::from_iter(facts.assessment().diagnoses.iter().filter(|diagnosis| is_unproven(facts, diagnosis)));
 
     // The explanation covers only members that are out of service, and does not know the unrecognized errors.
-    let mut unknown = document.explanation.nodes_kept_out_by(&Reason::Unknown);
-    if let Some(first) = unproven.first().filter(|first| Some(first.rank) == document.headline.diagnosis) {
-        unknown.extend(first.nodes().filter(|_| first.kind != FaultKind::State));
+    let mut unknown = facts.explanation.nodes_kept_out_by(&Reason::Unknown);
+    if let Some(first) = unproven.first().filter(|own| first.is_some_and(|first| first.rank == own.rank)) {
+        unknown.extend(first.nodes().filter(|_| facts.fault_of(first).kind != FaultKind::State));
     }
     let nodes = Vec::from_iter(model.nodes().filter(|node| unknown.contains(&&node.id())));
     if nodes.is_empty() {
@@ -188,7 +192,7 @@ fn find_failure<'a>(
 
     let is_transfer = nodes.iter().any(|node| model.is_refused_a_donor(node) || model.has_requested_transfer(node));
     let is_partner = |node: &&NodeHistory<'_>| {
-        let is_mentioned = unproven.iter().any(|diagnosis| mentions(diagnosis, &node.id()));
+        let is_mentioned = unproven.iter().any(|diagnosis| facts.fault_of(diagnosis).mentions(&node.id()));
         let may_be_donor = is_transfer && model.service_of(node).serves >= Answer::Probably;
         nodes.iter().all(|failed| failed.name != node.name) && (is_mentioned || may_be_donor)
     };
@@ -197,26 +201,18 @@ fn find_failure<'a>(
     Some(Failure { model, evidence, nodes, partners, is_transfer, has_likely_cause: false })
 }
 
-/// Returns whether `node` is at fault in a diagnosis, has observed it, or is one of its peers.
-fn mentions(diagnosis: &Diagnosis, node: &NodeId) -> bool {
-    diagnosis.node.contains(node) || diagnosis.observed_by.contains(node) || diagnosis.peers.contains(node)
-}
-
 /// Returns the failure of the headline, if its rule only names the usual cause of a message, and the collected files do not
 /// confirm that. How its nodes differ from their peers may show another cause.
 fn find_failure_with_likely_cause<'a>(
-    document: &Document,
+    first: &Diagnosis,
     model: &'a ClusterModel<'a>,
     evidence: &'a NodeEvidence<'a>,
 ) -> Option<Failure<'a>> {
-    let first = document.headline_diagnosis().filter(|first| first.source == Source::Log && first.node_known)?;
     let is_about_event =
         |tag: &Tag| matches!(tag, Tag::ServerDeath | Tag::Bootstrap | Tag::Inconsistency | Tag::MembersAbsent);
-    if first.confidence_level == ConfidenceLevel::High
-        || first.is_obstacle()
-        || first.is_corrected
-        || first.tags.iter().any(is_about_event)
-    {
+    let is_usual_cause =
+        first.source == Source::Log && first.node_known && first.confidence_level != ConfidenceLevel::High;
+    if !is_usual_cause || first.is_obstacle() || first.is_corrected || first.tags.iter().any(is_about_event) {
         return None;
     }
 

@@ -4,14 +4,13 @@
 //! need for another. They are decided once, on typed values. CAUSE, the chain of each incident and the leads read them.
 
 mod events;
-mod kind;
 
 use std::collections::BTreeSet;
 
-use galera_rca_document::explanation::{Absence, Explanation, FaultKind, Reason};
+use galera_rca_document::explanation::{Absence, Explanation, Reason};
 use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::node_status::NodeStatus;
-use galera_rca_document::{Document, Effect, Source};
+use galera_rca_document::{Effect, Source};
 use galera_rca_model::cluster::chain::Change;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::state::OperationalState;
@@ -19,18 +18,18 @@ use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tag::Tag;
 
 pub(crate) use self::events::{ExplainedEvent, IncidentEvents};
-pub(super) use self::kind::{has_killed_all_reporters, independent_faults, is_cause, kind_of};
-use super::effect::ClusterEffects;
 use super::incidents::{self, ListedIncident};
+use crate::diagnose::effect::ClusterEffects;
+use crate::diagnose::kind::{FaultKind, independent_faults, is_cause};
 use crate::group::faults::Fault;
 use crate::inputs::Detail;
+use crate::situation::Situation;
 
 /// A fault with its place among the diagnoses.
 struct RankedFault<'f, 'a> {
     /// Its index in the ranked list, which begins with 0.
     index: usize,
     fault: &'f Fault<'a>,
-    kind: FaultKind,
     /// The nodes at fault or, if they are unknown, the nodes that observed it.
     nodes: NodeList,
 }
@@ -55,10 +54,10 @@ struct Context<'c, 'f, 'a> {
     is_cluster_down: bool,
 }
 
-/// Explains the states of the nodes in `document` with its changes and the `ranked` faults. Also returns the events of the `listed` incidents,
-/// each with its reason, unless the analysis is brief.
+/// Explains the states of the nodes in `situation` with its changes and the `ranked` faults. Also returns the events of the
+/// `listed` incidents, each with its reason, unless the analysis is brief.
 pub(super) fn explain<'a>(
-    document: &Document,
+    situation: &Situation,
     ranked: &[Fault<'_>],
     listed: &[ListedIncident<'a>],
     effects: &ClusterEffects<'a>,
@@ -66,15 +65,15 @@ pub(super) fn explain<'a>(
     let model = effects.model;
     let mut faults = Vec::new();
     for (index, fault) in ranked.iter().enumerate() {
-        faults.push(RankedFault { index, fault, kind: kind_of(fault, model), nodes: fault.nodes() });
+        faults.push(RankedFault { index, fault, nodes: fault.nodes() });
     }
     let events = if effects.detail == Detail::Brief {
         Vec::new()
     } else {
-        events::explain_events(model, listed, &faults, &document.changes)
+        events::explain_events(model, listed, &faults, &situation.changes)
     };
 
-    let members = absent_members(&document.now, listed, &events, effects);
+    let members = absent_members(&situation.now, listed, &events, effects);
     let context = Context {
         model,
         reasons: select_reasons(&faults, ranked),
@@ -99,7 +98,7 @@ fn select_reasons<'c, 'f, 'a>(faults: &'c [RankedFault<'f, 'a>], ranked: &[Fault
         let is_on_further_node = candidate.nodes.iter().any(|node| !covered.contains(node));
         covered.extend(candidate.nodes.iter());
 
-        let is_reason = match candidate.kind {
+        let is_reason = match candidate.fault.kind {
             FaultKind::Death | FaultKind::State => false,
             _ if index == 0 => true,
             _ if fault.is_consequence => false,
@@ -150,12 +149,6 @@ impl RankedFault<'_, '_> {
         self.fault.root.has_tag(tag)
     }
 
-    /// Returns whether `node` is at fault, has observed the fault, or is named in its lines.
-    fn mentions(&self, node: &NodeId) -> bool {
-        let observed = &self.fault.root.observed;
-        self.nodes.contains(node) || observed.observed_by.contains(node) || observed.peers.contains(node)
-    }
-
     /// Returns whether the fault is on `node`, or belongs to its open outage. The catalogs are those of members, and say
     /// nothing about an outage.
     fn concerns(&self, node: &NodeId) -> bool {
@@ -165,7 +158,7 @@ impl RankedFault<'_, '_> {
 
     /// Returns whether the fault says why something has failed, even if that is a death or a missing bootstrap.
     fn names_cause(&self) -> bool {
-        self.kind == FaultKind::Cause || is_cause(self.fault)
+        self.fault.kind == FaultKind::Cause || is_cause(self.fault)
     }
 
     /// Returns whether the fault reports the failure of a member without a reason.
@@ -173,7 +166,7 @@ impl RankedFault<'_, '_> {
         let root = &self.fault.root;
         let has_died = matches!(member.status.state, OperationalState::Killed | OperationalState::Down);
         match root.source {
-            _ if self.names_cause() || self.kind == FaultKind::Death => false,
+            _ if self.names_cause() || self.fault.kind == FaultKind::Death => false,
             Source::Model | Source::Status => {
                 !has_died && root.scope.tags.iter().all(|tag| matches!(tag, Tag::Membership | Tag::Unresponsive))
             }
@@ -183,9 +176,7 @@ impl RankedFault<'_, '_> {
 
     /// Returns whether the fault keeps nodes from reaching each other.
     fn breaks_contact(&self) -> bool {
-        let Fault { root, .. } = self.fault;
-        let failed = self.fault.obstacle().map(|obstacle| &obstacle.fails).or(root.scope.fails.as_ref());
-        root.has_tag(Tag::Departure) || failed.is_some_and(|failed| failed.condition().needs_network)
+        self.has_tag(Tag::Departure) || self.fault.fails().is_some_and(|failed| failed.condition().needs_network)
     }
 }
 
@@ -297,7 +288,7 @@ impl Context<'_, '_, '_> {
         let last_start = member.events.iter().rfind(is_start);
         // A rotated log has lost the start, but not its error.
         let is_reported = |ranked: &&RankedFault<'_, '_>| {
-            ranked.kind == FaultKind::State && ranked.has_tag(Tag::Bootstrap) && ranked.nodes.contains(id)
+            ranked.fault.kind == FaultKind::State && ranked.has_tag(Tag::Bootstrap) && ranked.nodes.contains(id)
         };
         let has_waited = self.model.awaits_primary(member.node)
             || last_start.is_some_and(|start| events::has_found_no_primary(self.model, &start.event))
@@ -317,7 +308,7 @@ impl Context<'_, '_, '_> {
             let runs = node.log.map(|log| self.model.server_runs(log));
             runs.is_some_and(|runs| runs.has_tried_bootstrap && runs.failed_starts > 0)
         };
-        !self.reasons().filter(|ranked| ranked.kind == FaultKind::Cause).any(is_in_the_way)
+        !self.reasons().filter(|ranked| ranked.fault.kind == FaultKind::Cause).any(is_in_the_way)
             && !self.failures.iter().any(|ranked| ranked.has_tag(Tag::WaitsForSavedView))
             && !self.model.nodes().any(has_failed_bootstrap)
     }
@@ -326,7 +317,7 @@ impl Context<'_, '_, '_> {
     fn lacks_cause(&self, member: &Member<'_, '_>) -> bool {
         let (id, state) = (&member.status.node, member.status.state);
         let causes = Vec::from_iter(self.failures.iter().filter(|ranked| ranked.names_cause()));
-        if state == OperationalState::Stopped || causes.iter().any(|cause| cause.mentions(id)) {
+        if state == OperationalState::Stopped || causes.iter().any(|cause| cause.fault.mentions(id)) {
             return false;
         }
 

@@ -1,16 +1,12 @@
-//! Writes the chain of each incident from the events to which [`crate::diagnose::explanation`] has given their reasons.
-//!
-//! The chain then decides the root cause. It is what explains the worst effect: an event that endangered data, or else
-//! the failure that stopped the whole cluster, or else the diagnosis with the highest rank.
+//! Writes the chain of each incident from the events to which [`crate::answer::explanation`] has given their reasons.
 
 use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::change::HostChange;
-use galera_rca_document::explanation::{Absence, Explanation};
 use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent, select_events};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Document, Evidence, EvidenceRole, Source};
+use galera_rca_document::{Diagnosis, Evidence, EvidenceRole, Source};
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::cluster::chain::{ChainEvent, Change, Death, Mechanism, Transfer};
 use galera_rca_model::cluster::data_history::{Formation, Reason, Writes};
@@ -21,8 +17,11 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 
+use super::history::Sources;
+use super::root::{DataHazard, Root, find_trigger};
 use super::{prevention, sentences};
-use crate::diagnose::explanation::{ExplainedEvent, IncidentEvents};
+use crate::answer::explanation::ExplainedEvent;
+use crate::write::description::InconsistencyOrigin;
 use crate::write::history::log_position;
 
 /// Limits a chain to what fits on a page of a post-mortem. The least important events are left out.
@@ -44,82 +43,94 @@ struct Link<'a> {
     count: usize,
 }
 
-/// Adds the chain, the root cause, the trigger and the prevention to each incident of `document`, which has its answers
-/// about the data. `events` has those of each incident, in the same order.
-pub(in crate::diagnose) fn add_chains(model: &ClusterModel<'_>, document: &mut Document, events: IncidentEvents<'_>) {
-    let Document { incidents, diagnoses, explanation, changes, .. } = document;
-    for (incident, events) in incidents.iter_mut().zip(events) {
-        let mut links = Vec::new();
-        for ExplainedEvent { event, fault, change, lacks_bootstrap } in events {
-            let diagnosis = fault.and_then(|index| diagnoses.get(index));
-            let change = change.and_then(|index| Some((index, changes.get(index)?)));
-            links.push(Link { count: event.count, event, diagnosis, change, lacks_bootstrap });
-        }
-
-        let own = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| diagnoses.get(rank - 1)));
-        add_chain(model, incident, links, &own);
-        if incident.is_open && incident.cause.is_none() {
-            set_cause_of_absences(incident, explanation, diagnoses);
-        }
+/// Adds to `incident` its chain of `events`, and the root cause, the trigger, the recovery and the prevention that follow
+/// from that.
+pub(super) fn add_chain(
+    incident: &mut Incident,
+    events: Vec<ExplainedEvent<'_>>,
+    hazard: Option<&DataHazard>,
+    sources: &Sources<'_>,
+) {
+    let mut links = Vec::new();
+    for ExplainedEvent { event, fault, change, lacks_bootstrap } in events {
+        let diagnosis = fault.and_then(|index| sources.diagnoses.get(index));
+        let change = change.and_then(|index| Some((index, sources.changes.get(index)?)));
+        links.push(Link { count: event.count, event, diagnosis, change, lacks_bootstrap });
     }
-}
-
-/// Gives an open incident without a diagnosis of its own the fault that keeps one of its nodes out of service.
-fn set_cause_of_absences(incident: &mut Incident, explanation: &Explanation, diagnoses: &[Diagnosis]) {
-    let still_out = incident.outages.iter().filter(|outage| outage.to.is_none());
-    let absences = still_out.filter_map(|outage| explanation.absence_of(&outage.node));
-    let Some(root) = absences.flat_map(Absence::faults).min().and_then(|rank| diagnoses.get(rank - 1)) else { return };
-
-    incident.root = Some(root.rank);
-    incident.title = root.title.clone();
-    incident.cause = Some(root.cause.clone());
-}
-
-/// Writes the `links` of an incident as its chain, and derives its root cause, recovery and prevention from that.
-fn add_chain(model: &ClusterModel<'_>, incident: &mut Incident, mut links: Vec<Link<'_>>, diagnoses: &[&Diagnosis]) {
     let explaining = Vec::from_iter(links.iter().filter_map(|link| Some(link.diagnosis?.rank)));
-    links = fold_repetitions(drop_implied_starts(links));
-    links = merge_simultaneous(links);
+    let links = merge_simultaneous(fold_repetitions(drop_implied_starts(links)));
 
-    let mut chain: Vec<(KeyEvent, Option<&Link<'_>>)> = Vec::new();
-    chain.extend(links.iter().map(|link| (write(model, link), Some(link))));
-    for diagnosis in diagnoses {
-        if !explaining.contains(&diagnosis.rank)
-            && needs_fault_event(diagnosis, incident)
-            && let Some(event) = fault_event(diagnosis, incident)
-        {
-            let index = chain.partition_point(|(other, _)| precedes_fault(other, &event));
-            chain.insert(index, (event, None));
-        }
-    }
-
-    let written = Vec::from_iter(chain.iter().map(|(event, _)| event.clone()));
-    let kept = select_events(&written, MAX_EVENTS);
-    let links = Vec::from_iter(kept.iter().map(|&index| chain[index].1));
-    incident.events = kept.iter().map(|&index| written[index].clone()).collect();
-    for (event, link) in incident.events.iter_mut().zip(&links) {
-        event.caused_by = link.and_then(|link| find_cause(link, &links));
-    }
+    let own = Vec::from_iter(incident.diagnoses.iter().map(|rank| &sources.diagnoses[rank - 1]));
+    let origin_of = |diagnosis: &Diagnosis| sources.details[diagnosis.rank - 1].origin.as_ref();
+    let unused = own.iter().filter(|fault| !explaining.contains(&fault.rank));
+    let fault_events = unused.filter(|fault| needs_fault_event(fault, origin_of(fault), incident));
+    let fault_events = Vec::from_iter(fault_events.filter_map(|fault| fault_event(fault, incident)));
+    let (events, links) = write_events(sources.effects.model, &links, fault_events);
 
     incident.split_brain |= links.iter().flatten().any(|link| is_split_brain(&link.event));
-    choose_root_cause(incident, &links, diagnoses);
-    for diagnosis in diagnoses {
-        add_origin(incident, diagnosis);
+    if let Some(root) = Root::choose(incident, &events, hazard, sources) {
+        (incident.root, incident.title, incident.cause) = root.write(incident);
+        let root_event = match root {
+            Root::Hazard(hazard) => {
+                (incident.kind, incident.is_split_unproven) = (IncidentKind::Failure, hazard.is_split_unproven);
+                links.iter().position(|link| link.is_some_and(|link| hazard.is(&link.event)))
+            }
+            Root::Shutdown(_) => None,
+            Root::Fault(fault) => events.iter().position(|event| event.diagnosis == Some(fault.rank)),
+        };
+        incident.trigger = root_event.and_then(|index| find_trigger(&events, index));
+    }
+    incident.diagnoses.sort_by_key(|rank| Some(*rank) != incident.root);
+
+    incident.events = events;
+    for diagnosis in &own {
+        if let Some(origin) = origin_of(diagnosis).filter(|origin| !origin.events.is_empty()) {
+            add_origin(incident, diagnosis, origin);
+        }
     }
 
     let recoveries = incident.events.iter().filter(|event| event.is_recovery());
     incident.recovery = recoveries.map(|event| event.sentence(incident.from)).collect();
     let has_package_restart =
         links.iter().flatten().flat_map(|link| link.change).any(|(_, change)| change.is_of_packages());
-    incident.prevention = prevention::measures(incident, diagnoses, has_package_restart);
+    incident.prevention = prevention::measures(incident, &own, has_package_restart);
+}
+
+/// Returns the most important events among `links` and `fault_events` in their order, and the link of each.
+fn write_events<'l, 'a>(
+    model: &ClusterModel<'_>,
+    links: &'l [Link<'a>],
+    fault_events: Vec<KeyEvent>,
+) -> (Vec<KeyEvent>, Vec<Option<&'l Link<'a>>>) {
+    let (mut events, mut sources): (Vec<_>, Vec<_>) = links.iter().map(|link| (write(model, link), Some(link))).unzip();
+    for event in fault_events {
+        let index = events.partition_point(|other| precedes_fault(other, &event));
+        events.insert(index, event);
+        sources.insert(index, None);
+    }
+
+    let kept = select_events(&events, MAX_EVENTS);
+    let sources = Vec::from_iter(kept.iter().map(|&index| sources[index]));
+    let with_cause = |(&index, link): (&usize, &Option<&Link<'_>>)| KeyEvent {
+        caused_by: link.and_then(|link| find_cause(link, &sources)),
+        ..events[index].clone()
+    };
+    (kept.iter().zip(&sources).map(with_cause).collect(), sources)
+}
+
+/// Writes an event without the fault or the change that explains it.
+pub(super) fn write_without_reason(model: &ClusterModel<'_>, event: &ChainEvent<'_>) -> KeyEvent {
+    write(
+        model,
+        &Link { event: event.clone(), diagnosis: None, change: None, lacks_bootstrap: false, count: event.count },
+    )
 }
 
 /// Returns whether a diagnosis that explains no event is important enough to appear in the chain by itself.
-fn needs_fault_event(diagnosis: &Diagnosis, incident: &Incident) -> bool {
+fn needs_fault_event(diagnosis: &Diagnosis, origin: Option<&InconsistencyOrigin>, incident: &Incident) -> bool {
     let is_cause = diagnosis.severity >= Severity::Error && !diagnosis.is_symptom() && !diagnosis.follows_error;
     let is_notable = is_cause || Some(diagnosis.rank) == incident.root;
-    let has_own_events =
-        diagnosis.origin.as_ref().is_some_and(|origin| origin.events.iter().any(|event| event.at.is_some()));
+    let has_own_events = origin.is_some_and(|origin| origin.events.iter().any(|event| event.at.is_some()));
     is_notable && diagnosis.source != Source::Model && !has_own_events
 }
 
@@ -131,8 +142,7 @@ fn precedes_fault(event: &KeyEvent, fault: &KeyEvent) -> bool {
 }
 
 /// Begins the chain with the events that made the nodes differ, and makes the last of them the cause of the vote.
-fn add_origin(incident: &mut Incident, diagnosis: &Diagnosis) {
-    let Some(origin) = diagnosis.origin.as_ref().filter(|origin| !origin.events.is_empty()) else { return };
+fn add_origin(incident: &mut Incident, diagnosis: &Diagnosis, origin: &InconsistencyOrigin) {
     let count = origin.events.len();
     for event in &mut incident.events {
         let is_effect =
@@ -317,7 +327,7 @@ fn describe_repetitions(event: &ChainEvent<'_>, count: usize) -> String {
 }
 
 /// Returns the first and the last seqno that a change is proven to have discarded.
-fn lost_seqnos(change: &Change<'_>) -> Option<(i64, i64)> {
+pub(super) fn lost_seqnos(change: &Change<'_>) -> Option<(i64, i64)> {
     let Change::Discarded(loss) = change else { return None };
     let Writes::Proven { first, last, .. } = loss.divergence.writes else { return None };
     Some((first, last))
@@ -361,7 +371,7 @@ fn message_of(line: &Evidence) -> String {
 fn fault_event(diagnosis: &Diagnosis, incident: &Incident) -> Option<KeyEvent> {
     let line = decisive_line(diagnosis).filter(|_| diagnosis.source == Source::Log)?;
     let at: Option<NaiveDateTime> =
-        diagnosis.latest.map(|(first, _)| first).max(incident.from.map(ReportTimestamp::instant));
+        diagnosis.latest.map(|latest| latest.from.instant()).max(incident.from.map(ReportTimestamp::instant));
     Some(KeyEvent {
         kind: EventKind::Fault,
         at: at.map(Into::into),
@@ -397,111 +407,4 @@ fn find_cause(link: &Link<'_>, chain: &[Option<&Link<'_>>]) -> Option<usize> {
         None => false,
     };
     chain.iter().rposition(|other| other.is_some_and(|other| is_cause(&other.event)))
-}
-
-/// Sets the title, the root cause and the trigger. `links` holds the source of each of the incident's events.
-fn choose_root_cause(incident: &mut Incident, links: &[Option<&Link<'_>>], diagnoses: &[&Diagnosis]) {
-    let root_event = match find_danger_to_data(incident) {
-        Some(index) => {
-            set_root_event(incident, index, links[index]);
-            Some(index)
-        }
-        None => set_cause_of_outage(incident, diagnoses),
-    };
-
-    incident.diagnoses.sort_by_key(|rank| Some(*rank) != incident.root);
-    if let Some(index) = root_event {
-        incident.trigger = find_trigger(&incident.events, index);
-    }
-}
-
-/// Returns the index of the event that is the root cause because it has endangered or discarded data.
-fn find_danger_to_data(incident: &Incident) -> Option<usize> {
-    let events = &incident.events;
-    let loss = events.iter().position(|event| event.kind == EventKind::DataLoss && event.lost_seqnos.is_some());
-
-    let cause_of_loss = loss.and_then(|loss| events[loss].caused_by).filter(|cause| events[*cause].endangers_data);
-    let first_formation = events.iter().position(|event| event.endangers_data && event.kind != EventKind::DataLoss);
-    let is_diagnosed_failure = incident.root.is_some() && incident.kind == IncidentKind::Failure;
-    cause_of_loss.or(first_formation).or(loss.filter(|_| !is_diagnosed_failure))
-}
-
-/// Makes the event at `index`, whose source is `link`, the root cause of an incident, which is then a failure.
-fn set_root_event(incident: &mut Incident, index: usize, link: Option<&Link<'_>>) {
-    let events = &incident.events;
-    let event = &events[index];
-
-    let mut request = None;
-    incident.title = match link.map(|link| &link.event) {
-        Some(source @ ChainEvent { change: Change::Formed(component), .. }) => {
-            request = sentences::request_newer_logs(component);
-            incident.is_split_unproven = request.is_some();
-            sanitize(&sentences::title_of_formation(source, component))
-        }
-        _ => event.description.clone(),
-    };
-
-    let effects = events.iter().filter(|other| other.caused_by == Some(index));
-    let sentences = [event].into_iter().chain(effects).map(|event| event.sentence(incident.from));
-    incident.cause = Some(Vec::from_iter(sentences.chain(request)).join(" "));
-    incident.kind = IncidentKind::Failure;
-    incident.root = event.diagnosis;
-}
-
-/// Makes what has stopped the whole cluster the root cause, or else keeps the diagnosis that the ranking has chosen.
-/// Returns the index of the first event that the root diagnosis explains.
-fn set_cause_of_outage(incident: &mut Incident, diagnoses: &[&Diagnosis]) -> Option<usize> {
-    // The ranking has already put the cause of an open incident's worst effect first.
-    let outage_cause = cause_of_cluster_outage(incident).filter(|_| !incident.is_open);
-    let events = &incident.events;
-
-    if let Some(last) = outage_cause
-        && incident.kind == IncidentKind::Failure
-        && is_shutdown_of_cluster(&events[..=last])
-    {
-        // A cause precedes its effect, so a start that failed during the outage did not cause it.
-        let stops = events[..=last].iter().map(|stop| stop.sentence(incident.from));
-        incident.cause = Some(Vec::from_iter(stops).join(" "));
-        incident.root = None;
-        incident.title = "All nodes were shut down".to_owned();
-        return None;
-    }
-
-    let with_rank = |rank: Option<usize>| diagnoses.iter().find(|diagnosis| Some(diagnosis.rank) == rank);
-    let root = with_rank(outage_cause.and_then(|index| events[index].diagnosis)).or(with_rank(incident.root))?;
-    incident.root = Some(root.rank);
-    incident.title = root.title.clone();
-    incident.cause = Some(root.cause.clone());
-    events.iter().position(|event| event.diagnosis == Some(root.rank))
-}
-
-/// Returns the index of the first important event that precedes the root event and is no part of the same fault.
-fn find_trigger(events: &[KeyEvent], root_index: usize) -> Option<usize> {
-    let root = events.get(root_index)?;
-    let earlier = events.get(..root_index)?;
-
-    earlier.iter().position(|event| {
-        let is_same_fault = event.diagnosis.is_some() && event.diagnosis == root.diagnosis;
-        // The shutdown with which a failed restart begins is a part of that fault.
-        let is_restart =
-            event.kind == EventKind::Stop && event.nodes == root.nodes && !root.endangers_data && earlier.len() == 1;
-        event.importance() > 1 && !is_same_fault && !is_restart
-    })
-}
-
-/// Returns whether the `events` up to the outage of the whole cluster are nothing but clean shutdowns.
-fn is_shutdown_of_cluster(events: &[KeyEvent]) -> bool {
-    events.iter().all(|event| event.kind == EventKind::Stop)
-}
-
-/// Returns the index of the failure with which the whole cluster first went down.
-fn cause_of_cluster_outage(incident: &Incident) -> Option<usize> {
-    use EventKind::{Abort, Crash, Kill, Leave, Partition, Stop, Unreachable, Vote};
-    let start = incident.cluster_outages.first()?.from.instant();
-    let is_departure = |event: &KeyEvent| {
-        matches!(event.kind, Stop | Kill | Crash | Abort | Unreachable | Partition | Leave | Vote)
-            && event.at.is_some_and(|at| at.instant() <= start)
-    };
-    let last = incident.events.iter().rposition(is_departure)?;
-    Some(incident.events[last].caused_by.unwrap_or(last))
 }

@@ -1,13 +1,14 @@
 //! Numbers the incidents of the model, and writes each with its duration and its outages.
 
 mod chain;
+mod history;
 mod prevention;
+pub(crate) mod root;
 mod sentences;
-pub(super) mod totals;
+mod totals;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) use chain::add_chains;
 use chrono::NaiveDateTime;
 use galera_rca_document::incident::{Incident, IncidentKind, NodeOutage};
 use galera_rca_document::node_status::Answer;
@@ -21,16 +22,17 @@ use galera_rca_model::thresholds::{CLOCK_SKEW, DISK_FULL_RETRY, MAX_CONNECT_TIME
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
+pub(crate) use history::{IncidentHistory, Sources, outline};
 pub(super) use sentences::kind_of;
 
-use super::effect::ClusterEffects;
+use crate::diagnose::effect::ClusterEffects;
 use crate::group::faults::Fault;
 use crate::inputs::Detail;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
 /// An incident of the model that reports list.
-pub(super) struct ListedIncident<'a> {
+pub(crate) struct ListedIncident<'a> {
     pub id: IncidentId,
     /// The position in chronological order, starting at 1.
     pub number: usize,
@@ -48,7 +50,7 @@ pub(super) struct ListedIncident<'a> {
 
 /// Returns the incidents that have a fault, or in which a member of the main cluster left service, in the order of
 /// their start. The first start of a node is no incident by itself.
-pub(super) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Vec<ListedIncident<'a>> {
+pub(crate) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Vec<ListedIncident<'a>> {
     let new = |id: IncidentId| ListedIncident::new(id, effects);
     let mut by_id: BTreeMap<IncidentId, ListedIncident<'a>> = BTreeMap::new();
     for node in effects.model.nodes() {
@@ -106,7 +108,7 @@ fn is_unlogged_failure(fault: &Fault<'_>) -> bool {
 }
 
 /// Returns the id of the incident among `listed` to which a fault belongs.
-pub(super) fn incident_of(fault: &Fault<'_>, listed: &[ListedIncident<'_>]) -> Option<IncidentId> {
+pub(crate) fn incident_of(fault: &Fault<'_>, listed: &[ListedIncident<'_>]) -> Option<IncidentId> {
     if !is_unlogged_failure(fault) {
         return fault.root.scope.incident;
     }
@@ -116,7 +118,7 @@ pub(super) fn incident_of(fault: &Fault<'_>, listed: &[ListedIncident<'_>]) -> O
 
 /// Makes the outages of each incident those that count as downtime: a first start is none, and a death counts from the
 /// last sign of life. The chains and the answers about the data need the outages of the model, and must be complete.
-pub(super) fn keep_downtime(model: &ClusterModel<'_>, incidents: &mut [Incident]) {
+fn keep_downtime(model: &ClusterModel<'_>, incidents: &mut [Incident]) {
     let nodes = BTreeMap::from_iter(model.nodes().map(|node| ((node.cluster, node.id()), node)));
 
     for incident in incidents {
@@ -241,12 +243,7 @@ impl ListedIncident<'_> {
     }
 
     /// Writes the incident without its chain. `diagnoses` are its own, in rank order. `cluster_outages` are all those of its cluster.
-    pub(super) fn write(
-        &self,
-        model: &ClusterModel<'_>,
-        diagnoses: &[&Diagnosis],
-        cluster_outages: &[ClusterOutage],
-    ) -> Incident {
+    fn write(&self, model: &ClusterModel<'_>, diagnoses: &[&Diagnosis], cluster_outages: &[ClusterOutage]) -> Incident {
         // An open warning ranks above a failure that is over, but does not explain it.
         let root = diagnoses.iter().find(|diagnosis| diagnosis.severity >= Severity::Error).or(diagnoses.first());
 
@@ -316,7 +313,7 @@ fn write_outage(node: &NodeHistory<'_>, outage: &Outage) -> NodeOutage {
 }
 
 /// Returns the periods in which no node of a cluster served clients, in cluster time.
-pub(super) fn cluster_outages(model: &ClusterModel<'_>, cluster: ClusterId) -> Vec<ClusterOutage> {
+pub(crate) fn cluster_outages(model: &ClusterModel<'_>, cluster: ClusterId) -> Vec<ClusterOutage> {
     let mut written = Vec::new();
     for outage in model.cluster_outages(cluster) {
         let to = outage.end.and_then(|end| end.at);
@@ -342,7 +339,7 @@ pub(super) fn cluster_outages(model: &ClusterModel<'_>, cluster: ClusterId) -> V
 
 /// Returns the periods in which the faults of an incident blocked commits, as their rules say. A period ends when its
 /// fault is resolved or its node leaves the cluster.
-pub(super) fn blocked_commits(
+fn blocked_commits(
     table: &RuleTable,
     model: &ClusterModel<'_>,
     incident: &Incident,
@@ -351,7 +348,8 @@ pub(super) fn blocked_commits(
     let mut periods = Vec::new();
     for diagnosis in incident.diagnoses.iter().filter_map(|rank| diagnoses.get(rank - 1)) {
         let is_blocking = table.rule_by_id(&diagnosis.rule).is_some_and(|compiled| compiled.rule.blocks_commits);
-        let Some((from, last)) = diagnosis.latest.filter(|_| is_blocking) else { continue };
+        let Some(latest) = diagnosis.latest.filter(|_| is_blocking) else { continue };
+        let (from, last) = (latest.from.instant(), latest.to.instant());
         let mut nodes = diagnosis.nodes().filter_map(|id| model.node_by_id(incident.cluster, id));
         let Some(node) = nodes.find(|node| node.interval_at(from).is_some_and(|known| known.state.is_available()))
         else {

@@ -1,7 +1,6 @@
 //! Decides what each fault says about its failure, and which open faults no other one explains.
 
 use galera_rca_document::Source;
-use galera_rca_document::explanation::FaultKind;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::quorum::{Disagreement, LossKind};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
@@ -11,8 +10,22 @@ use galera_rca_text::node_id::NodeId;
 use crate::finding::Finding;
 use crate::group::faults::Fault;
 
-/// Returns what a fault says about its failure. The ranking, the explanation and the leads all use this answer.
-pub(in crate::diagnose) fn kind_of(fault: &Fault<'_>, model: &ClusterModel<'_>) -> FaultKind {
+/// What an open fault says about the failure in which it occurs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum FaultKind {
+    /// It says what is wrong.
+    #[default]
+    Cause,
+    /// It says that a server has died, which the events of its incident show too.
+    Death,
+    /// It says only that members are out of service, or what their absence does to the others.
+    State,
+    /// It says that something has failed, but not why.
+    Symptom,
+}
+
+/// Returns what a fault says about its failure.
+pub(crate) fn kind_of(fault: &Fault<'_>, model: &ClusterModel<'_>) -> FaultKind {
     let root = &fault.root;
     let is_shown_by_files = fault.is_overruled || fault.obstacle().is_some();
     let is_state = match root.source {
@@ -44,13 +57,13 @@ fn has_known_disagreement(model: &ClusterModel<'_>) -> bool {
 }
 
 /// Returns whether a fault can be the cause of the symptoms on its nodes.
-pub(in crate::diagnose) fn is_cause(fault: &Fault<'_>) -> bool {
+pub(crate) fn is_cause(fault: &Fault<'_>) -> bool {
     let Finding { role, source, observed, .. } = &fault.root;
     *role == Some(Role::Cause) && !observed.follows_error && *source != Source::Compare
 }
 
 /// Returns the open faults of at least `min_severity` with their indexes, without those that another one explains.
-pub(in crate::diagnose) fn independent_faults<'f, 'a>(
+pub(crate) fn independent_faults<'f, 'a>(
     faults: &'f [Fault<'a>],
     min_severity: Severity,
 ) -> Vec<(usize, &'f Fault<'a>)> {
@@ -80,7 +93,7 @@ pub(in crate::diagnose) fn independent_faults<'f, 'a>(
 }
 
 /// Returns whether `death` has ended all servers that had logged `symptom` about a peer.
-pub(in crate::diagnose) fn has_killed_all_reporters(death: &Finding<'_>, symptom: &Finding<'_>) -> bool {
+pub(crate) fn has_killed_all_reporters(death: &Finding<'_>, symptom: &Finding<'_>) -> bool {
     death.has_tag(Tag::ServerDeath)
         && symptom.role == Some(Role::Symptom)
         && symptom.has_tag(Tag::PeerLost)
