@@ -107,6 +107,9 @@ pub(crate) struct CheckArgs {
     /// Needed only if the snapshots do not include the Uptime status variable.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub interval: Option<Duration>,
+    /// Print the full report, which is the default.
+    #[arg(long, overrides_with = "brief", help_heading = crate::help::OUTPUT)]
+    pub full: bool,
     /// Print only the one-screen summary.
     #[arg(long, help_heading = crate::help::OUTPUT)]
     pub brief: bool,

@@ -8,12 +8,12 @@ use std::{env, fs, io};
 
 // Only its manifest matters, which selects the features of the dependencies that this script shares with the program.
 use galera_rca_features as _;
+use galera_rca_rules::directory;
 use galera_rca_rules::fragments::Fragments;
 use galera_rca_rules::frequency::{self, NgramFrequencies};
 use galera_rca_rules::read::LoadedRule;
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::table::RuleTable;
-use galera_rca_rules::{directory, similarity};
 
 /// How many times each example of a benign rule counts when literal frequencies are estimated. Harmless messages are
 /// far more common in production logs than in the healthy samples, which come from a lab.
@@ -34,7 +34,6 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
     let gram_counts = frequency::slot_counts(&ordinary_text);
     let rules = read_rules(&frequencies, &fragments)?;
-    let similarity_index = similarity::build_index(rules.iter().map(|loaded| &loaded.rule))?;
     let mut table = RuleTable::new(rules)?;
     table.literals = Some(table.index_literals(&gram_counts)?);
     let shared_texts: Vec<_> = shared_files.iter().map(|file| (&file.path, &file.text)).collect();
@@ -42,7 +41,6 @@ fn main() -> Result<(), Box<dyn Error>> {
     let out_dir = PathBuf::from(env::var("OUT_DIR")?);
     fs::write(out_dir.join("table.bin"), postcard::to_vec(&table)?)?;
     fs::write(out_dir.join("shared.bin"), postcard::to_vec(&shared_texts)?)?;
-    fs::write(out_dir.join("similarity.bin"), similarity_index)?;
     fs::write(out_dir.join("grams.bin"), gram_counts)?;
     // The debug format of pairs of strings is a Rust expression.
     fs::write(out_dir.join("tables.rs"), format!("&{:?}", directory::read_tables(Path::new("."))?))?;

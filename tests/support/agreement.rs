@@ -1,5 +1,5 @@
-//! Compares the answers of `bootstrap`, `follow`, `incidents` and the assistant format with the first screen and the
-//! runbook of a labeled incident. All of them come from one scan of its evidence.
+//! Compares the answers of `bootstrap`, `follow`, `incidents`, the post-mortem, the ticket and the other formats with the
+//! first screen and the runbook of a labeled incident.
 
 use std::io;
 
@@ -7,13 +7,14 @@ use galera_rca_diagnosis::follow::observed::Level;
 use galera_rca_diagnosis::follow::tracker::IncidentTracker;
 use galera_rca_document::data::DataAnswer;
 use galera_rca_document::incident::IncidentKind;
-use galera_rca_document::{Document, Verdict};
+use galera_rca_document::{Diagnosis, Document, Verdict};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::log::Log;
 use galera_rca_plan::Action;
 use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
 use galera_rca_report::text::TextOptions;
-use galera_rca_report::{bootstrap, brief, runbook, screen};
+use galera_rca_report::ticket::{self, Ticket};
+use galera_rca_report::{bootstrap, brief, incidents, json, nagios, runbook, screen};
 use galera_rca_session::ScannedInputs;
 use galera_rca_text::node_id::NodeId;
 use serde_json::Value;
@@ -22,6 +23,9 @@ use super::analysis::scanner;
 use super::replay::tracker_input;
 
 const WIDE: TextOptions = TextOptions { width: 1000, color: false };
+
+/// Some formats shorten a long headline.
+const COMPARED_LETTERS: usize = 100;
 
 /// Returns a line for each answer that differs from `document`, which is the analysis of `scanned` with `model`.
 pub(crate) fn violations(scanned: &ScannedInputs, document: &Document, model: &ClusterModel<'_>) -> Vec<String> {
@@ -33,6 +37,61 @@ pub(crate) fn violations(scanned: &ScannedInputs, document: &Document, model: &C
         of_data_and_fix(document),
     ]
     .concat()
+}
+
+/// Checks that the screen, JSON, `incidents`, the Nagios line, the ticket and the post-mortem have one verdict, one first cause
+/// and one state of the data. `select` analyzes the evidence again for the incident with a number.
+pub(crate) fn of_formats(document: &Document, select: impl FnOnce(usize) -> Document) -> Vec<String> {
+    let mut problems = Vec::new();
+    let mut require = |holds: bool, problem: &str| problems.extend((!holds).then(|| problem.to_owned()));
+    let as_json = |text: String| serde_json::from_str::<Value>(&text).expect("JSON");
+    let as_ticket =
+        |own: &Document| render(|out| ticket::print::write(out, &Ticket::new(own.clone(), Vec::new(), Vec::new())));
+    let (screen, ticket) = (render(|out| screen::write(out, document, WIDE)), letters(&as_ticket(document)));
+    let (json, nagios) =
+        (as_json(render(|out| json::write(out, document))), render(|out| nagios::write(out, document)));
+
+    let (label, is_failure) = (document.headline.label.as_str(), json["verdict"] == "failure");
+    let beginning = String::from_iter(letters(&document.headline.text).chars().take(COMPARED_LETTERS));
+    let headline = letters(label) + &beginning;
+    require(
+        letters(&screen).starts_with(&headline) && ticket.starts_with(&headline),
+        "the ticket has another headline",
+    );
+    require(screen.starts_with("FAILURE") == is_failure, "JSON has another verdict");
+    require(
+        nagios.starts_with("GALERA CRITICAL") == is_failure || document.is_cluster_down(),
+        "Nagios has another state",
+    );
+    require(letters(&nagios).contains(&beginning) || !document.is_fully_read(), "Nagios has another headline");
+
+    let (data, answer) = (section(&screen, "DATA"), &json["data_summary"]["answer"]);
+    require(ticket.contains(&letters(&data)), "the ticket has another DATA");
+    let denies_loss = data.contains("No sign of a") || data.contains("None lost");
+    require(!denies_loss || answer == "none-lost", "only the screen denies a loss");
+
+    // An open warning can follow an incident that is over, and is then no part of its story.
+    let is_about_incident = |first: &&Diagnosis| first.effect.is_some() || first.is_resolved();
+    let first = document.headline_diagnosis().filter(is_about_incident).filter(|_| !document.leads_with_incidents());
+    let Some((first, incident)) = first.zip(document.headline_incident()) else { return problems };
+    let listed = &as_json(render(|out| incidents::write_json(out, document)))["incidents"][incident.number - 1];
+    let names_action = incident.root.is_none() && document.headline.text.starts_with(&incident.title);
+    require(listed["rule"] == *first.rule || names_action, &format!("incidents has the root {}", listed["rule"]));
+    require(listed["is_open"] == is_failure || !is_failure, "incidents does not list the failure as open");
+
+    // The summary of a closed incident also covers the present.
+    let listed_answer = listed["data"]["answer"].as_str().unwrap_or("unknown");
+    let has_later_doubt = !incident.is_open && answer == "unknown" && listed_answer == "none-lost";
+    require(answer == listed_answer || has_later_doubt, &format!("incidents has the data answer {listed_answer}"));
+
+    let selected = select(incident.number);
+    let own = selected.selected_incident();
+    let rule = own.and_then(|own| selected.root_cause_of(own)).map(|root| root.rule.as_str());
+    require(rule == listed["rule"].as_str(), &format!("the post-mortem has the root {rule:?}"));
+    let own_answer = own.map(|own| own.data_answer());
+    require(own_answer == Some(incident.data_answer()), &format!("the post-mortem has the data answer {own_answer:?}"));
+    require(letters(&as_ticket(&selected)).contains(&letters(&incident.title)), "the post-mortem has another title");
+    problems
 }
 
 fn render(write: impl FnOnce(&mut Vec<u8>) -> io::Result<()>) -> String {
@@ -162,7 +221,8 @@ fn of_assistant_format(document: &Document) -> Vec<String> {
 
     let (given, shown) = (text_of(&answer["fix"]["text"]), letters(&section(&screen, "FIX")));
     let items = Vec::from_iter(document.fix.iter().flat_map(|fix| &fix.items).map(|item| letters(&item.text)));
-    let is_on_screen = items.first().is_some_and(|first| shown.contains(first));
+    let has_pause = document.fix.as_ref().is_some_and(|fix| fix.pause.is_some()) && shown.contains("therunbook");
+    let is_on_screen = has_pause || items.first().is_some_and(|first| shown.contains(first));
     let is_complete = if is_on_screen { items.iter().all(|item| given.contains(item)) } else { given == shown };
     if !is_complete {
         problems.push(format!(

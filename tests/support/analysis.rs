@@ -56,7 +56,12 @@ impl Request<'_> {
 
     /// Works like [`Self::document`], with the rules of another scanner.
     pub(crate) fn document_with(&self, scanner: &Scanner) -> Document {
-        self.run(scanner, None, |_, _, _| ()).0
+        self.run(scanner, None, None, |_, _, _| ()).0
+    }
+
+    /// Returns the result with `--incident NUMBER`, from which a post-mortem is written.
+    pub(crate) fn post_mortem(&self, number: usize) -> Document {
+        self.run(scanner(), None, Some(number), |_, _, _| ()).0
     }
 
     /// Works like [`Self::document`], and also returns a redactor that knows the names of the analysis, and what `query`
@@ -66,7 +71,7 @@ impl Request<'_> {
         query: impl FnOnce(&ScannedInputs, &Document, &ClusterModel<'_>) -> T,
     ) -> (Document, Redactor, Option<T>) {
         let mut redactor = Redactor::default();
-        let (document, result) = self.run(scanner(), Some(&mut redactor), query);
+        let (document, result) = self.run(scanner(), Some(&mut redactor), None, query);
         (document, redactor, result)
     }
 
@@ -74,11 +79,13 @@ impl Request<'_> {
         &self,
         scanner: &Scanner,
         redactor: Option<&mut Redactor>,
+        selected_incident: Option<usize>,
         query: impl FnOnce(&ScannedInputs, &Document, &ClusterModel<'_>) -> T,
     ) -> (Document, Option<T>) {
         // The year of a syslog line would otherwise depend on the date of the test run.
         let arguments = self.arguments.iter().map(String::as_str).chain(["--year=2026"]);
         let mut options = CommandLine::try_parse_from(arguments).expect("valid arguments").analysis;
+        options.selected_incident = selected_incident;
         // The suggested commands must not depend on where the repository is, or on who runs the tests.
         let typed = CommandLine::try_parse_from(self.arguments).expect("valid arguments").analysis;
         let invocation = Invocation { has_sudo: false, ..typed.invocation() };

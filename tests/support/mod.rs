@@ -17,6 +17,7 @@ pub(crate) mod episode;
 pub(crate) mod explanation_properties;
 pub(crate) mod follower;
 pub(crate) mod incidents;
+pub(crate) mod known_misses;
 pub(crate) mod markers;
 pub(crate) mod mcp;
 pub(crate) mod network;

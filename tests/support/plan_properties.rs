@@ -3,11 +3,12 @@
 use std::process::Command;
 use std::sync::LazyLock;
 
-use galera_rca_plan::{Action, FixOutline, NodeRole, Outline, Plan, Step, WayOut};
+use galera_rca_plan::{Action, FixOutline, NodeRole, Outline, OutlineItem, Plan, Step, WayOut};
 use galera_rca_report::command::{is_sql, wrap_command};
 use galera_rca_report::runbook;
 use galera_rca_report::text::TextOptions;
 use galera_rca_rules::lint::find_server_operation;
+use galera_rca_rules::schema::Risk;
 use galera_rca_text::node_id::NodeId;
 use regex::Regex;
 
@@ -181,25 +182,33 @@ fn violations_of_short_form(plan: &Plan) -> Option<String> {
     (essentials(plan) != essentials(&plan.shortened())).then(|| "the short runbook lacks a step".to_owned())
 }
 
-/// Checks that FIX has either all commands that operate a server and all of their guards, or none of them.
+/// Checks that FIX has a command that operates a server only after all earlier ones and with their guards, and that its
+/// first screen has no such step without its command, and hides no risk.
 fn violations_of_commands_in(fix: &FixOutline, plan: &Plan) -> Vec<String> {
     use Action::{Bootstrap, ForcePrimary, Restart, Start, Stop};
-    let operates_server = |action| matches!(action, Start | Stop | Restart | Bootstrap | ForcePrimary);
-    let operations = Vec::from_iter(fix.items.iter().filter(|item| operates_server(item.action)));
-    if operations.iter().all(|item| item.command_count == 0) {
-        let lacks_way_out = !operations.is_empty() && fix.way_out != Some(WayOut::Runbook);
-        return Vec::from_iter(
-            lacks_way_out.then(|| "FIX has no commands, and does not refer to the runbook".to_owned()),
-        );
-    }
+    let operates_server =
+        |item: &&OutlineItem| matches!(item.action, Start | Stop | Restart | Bootstrap | ForcePrimary);
+    let operations = Vec::from_iter(fix.items.iter().filter(operates_server));
+    let (typed, untyped) = operations.split_at(operations.iter().take_while(|item| item.command_count > 0).count());
 
     let mut problems = Vec::new();
-    if operations.iter().any(|item| item.command_count == 0) {
-        problems.push("FIX has only some of the commands that operate a server".to_owned());
-    }
+    let mut require = |holds: bool, problem: &str| problems.extend((!holds).then(|| problem.to_owned()));
+    require(untyped.iter().all(|item| item.command_count == 0), "FIX has a command after a step that lacks its own");
+    require(untyped.is_empty() || fix.way_out == Some(WayOut::Runbook), "FIX lacks commands, and the runbook");
+    let mut first_operations = fix.first_items().iter().filter(operates_server);
+    require(first_operations.all(|item| item.command_count > 0), "the first screen has a step without its command");
+
+    let outlook = Vec::from_iter(fix.pause.iter().flat_map(|pause| &pause.outlook));
+    let later = fix.items[fix.first_items().len()..].iter().filter(|item| item.number > 0);
+    let mut risky = later.filter(|item| item.risk == Risk::DataLoss);
+    require(risky.all(|item| outlook.iter().any(|own| own.number == item.number)), "the first screen hides a risk");
+
+    let Some(last) = typed.last() else { return problems };
     let with_command = fix.items.iter().filter(|item| item.command_count > 0);
     let asked = Vec::from_iter(with_command.flat_map(|item| &item.questions));
-    for step in steps_of_fix(plan).iter().filter(|step| step.action == Action::Inspect) {
+    let is_last = |step: &Step| step.number == last.number && step.action == last.action;
+    let steps = steps_of_fix(plan).iter().take_while(|step| fix.way_out != Some(WayOut::Runbook) || !is_last(step));
+    for step in steps.filter(|step| step.action == Action::Inspect) {
         let Some(question) = &step.question else { continue };
         if !step.nodes.iter().all(|node| asked.contains(&&(node.clone(), question.clone()))) {
             problems.push(format!("FIX lacks the guard {question:?} on {}", step.on));

@@ -105,6 +105,13 @@ pub(crate) fn count_rows(screen: &str) -> usize {
     screen.lines().map(|line| display_width(line).div_ceil(COLUMNS)).sum()
 }
 
+/// Returns the height and the label of the longest section of `screen`.
+pub(crate) fn longest_section(screen: &str) -> (usize, &'static str) {
+    let heights =
+        ["STATUS", "CAUSE", "EVENTS", "DATA", "CHECK", "FIX"].map(|label| (count_rows(&section(screen, label)), label));
+    heights.into_iter().max().unwrap_or_default()
+}
+
 /// Returns the rows of a screen apart from CHECK and the commands of FIX, which take precedence over the limit on rows.
 pub(crate) fn count_limited_rows(document: &Document) -> usize {
     const COMMAND_STYLE: &str = "\x1b[36m";
@@ -147,7 +154,8 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
     let has_section = |label: &str| text.lines().any(|line| line.starts_with(label));
     // A screen that lists past incidents shows no single diagnosis, and a member that has left since takes its place.
     let is_superseded = |first: &Diagnosis| first.is_resolved() && document.headline_node().is_some();
-    let first = document.diagnoses.first().filter(|first| first.severity > Severity::Info && !is_superseded(first));
+    let first = document.headline_diagnosis().filter(|root| root.is_resolved()).or(document.diagnoses.first());
+    let first = first.filter(|first| first.severity > Severity::Info && !is_superseded(first));
     let first = first.filter(|_| !document.leads_with_incidents());
     let is_complete = first.is_none_or(|first| {
         let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
@@ -179,7 +187,8 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
                 && document.fix.as_ref().is_none_or(|fix| {
                     let shown = without_whitespace(&section(&text, "FIX"));
                     let is_later = |item: &OutlineItem| item.number == 0 && fix.items.len() > 1;
-                    let mut items = fix.items.iter().filter(|item| !is_later(item));
+                    let outlook = fix.pause.iter().flat_map(|pause| &pause.outlook);
+                    let mut items = fix.first_items().iter().chain(outlook).filter(|item| !is_later(item));
                     items.all(|item| {
                         let commands = item.lines.iter().take(item.command_count).filter(|line| !line.contains('#'));
                         let mut parts = commands.flat_map(|line| line.split("; ")).chain([item.text.as_str()]);
@@ -194,7 +203,8 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
             && has_check_and_fix
             && !text.contains(['»', '«'])
     });
-    let ends_with_runbook = document.fix.as_ref().is_some_and(|fix| fix.way_out == Some(WayOut::Runbook));
+    let ends_with_runbook =
+        document.fix.as_ref().is_some_and(|fix| fix.pause.is_some() || fix.way_out == Some(WayOut::Runbook));
     let has_next_command = has_section("MORE") || ends_with_runbook;
     (!is_same(60) || !is_same(120) || !has_next_command || !is_complete).then_some(text)
 }

@@ -17,13 +17,11 @@ use galera_rca_rules::error::RuleError;
 use galera_rca_rules::fragments::FragmentFile;
 use galera_rca_rules::packed::CORRUPT_EMBEDDED_DATA;
 use galera_rca_rules::read::LoadedRule;
-use galera_rca_rules::similarity::SimilarityIndex;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::{self, TableTexts};
 
 static TABLE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/table.bin"));
 static SHARED_FILES: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/shared.bin"));
-static SIMILARITY_INDEX: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/similarity.bin"));
 static TABLE_TEXTS: TableTexts = include!(concat!(env!("OUT_DIR"), "/tables.rs"));
 
 /// The value of [`RuleTable::gram_counts`].
@@ -81,11 +79,6 @@ pub fn rules(directories: &[PathBuf]) -> Result<Vec<LoadedRule>, RuleError> {
 pub fn shared_files() -> Vec<FragmentFile> {
     let files: Vec<(&str, &str)> = postcard::from_bytes(SHARED_FILES).expect(CORRUPT_EMBEDDED_DATA);
     files.into_iter().map(|(path, text)| FragmentFile { path: path.into(), text: text.into() }).collect()
-}
-
-/// Returns the index that suggests related rules for a line that no rule matches, or `None` if the binary is corrupt.
-pub fn similarity_index() -> Option<SimilarityIndex> {
-    postcard::from_bytes(SIMILARITY_INDEX).ok()
 }
 
 fn embedded_table() -> Result<RuleTable, RuleError> {

@@ -15,7 +15,7 @@ use galera_rca_readiness::{Obstacle, Requirement};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tag::Tag;
 
-use crate::write::description::Description;
+use crate::description::Description;
 
 /// One problem that one source has found.
 pub(crate) struct Finding<'a> {

@@ -5,8 +5,8 @@
 //! - [`check`] examines option files, certificates, status snapshots and catalogs (stage 7).
 //! - `diagnose` settles and ranks the faults, and `answer` says what they mean (stage 8). `group` has the passes that
 //!   combine findings.
-//! - `planning` hands the faults of the answer to the planner (stage 9).
-//! - [`mod@write`] has the sentences and commands, and writes the document.
+//! - `answer` then hands its faults to the planner (stage 9), and writes the document.
+//! - [`mod@write`] has the sentences and commands.
 //!
 //! [`verify`] plans the confirming commands of a diagnosis, and [`follow`] turns successive documents into alerts.
 //! [`restart`] decides whether a node can be restarted.
@@ -26,6 +26,7 @@
 
 mod answer;
 pub mod check;
+mod description;
 mod diagnose;
 mod finding;
 pub mod follow;
@@ -33,7 +34,6 @@ mod group;
 pub mod inputs;
 pub mod matching;
 pub mod pipeline;
-mod planning;
 pub mod restart;
 mod situation;
 pub mod verify;

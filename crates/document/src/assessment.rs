@@ -97,6 +97,13 @@ impl<'a> Assessment<'a> {
         self.verdict == Verdict::Failure && self.describes_present() && !self.now.is_empty()
     }
 
+    /// Returns whether the reader of a headline whose diagnosis is `first` is about to change the cluster, and so must know
+    /// about its service and its data.
+    pub fn needs_repair(&self, first: Option<&Diagnosis>) -> bool {
+        let is_unfinished = first.is_some_and(|first| first.tags.contains(&Tag::UnfinishedChange));
+        self.is_open_failure() || self.has_unlogged_deaths() || is_unfinished
+    }
+
     /// Returns the members that do not serve clients at the end of the evidence. A report on a past time has none.
     pub fn members_out_of_service(&self) -> Vec<&'a NodeStatus> {
         let is_present = self.describes_present();

@@ -77,11 +77,9 @@ impl HostChange {
         matches!(self.kind, ChangeKind::Command | ChangeKind::Service | ChangeKind::OtherPackage)
     }
 
-    /// Returns the description after the names of its nodes.
-    pub fn with_nodes(&self) -> String {
-        let mut nodes = Vec::from_iter(self.hosts.iter().map(|host| &host.node));
-        nodes.sort();
-        format!("On {}, {}", galera_rca_text::prose::format_name_list(&nodes), self.description)
+    /// Returns the description after the name of one of its hosts.
+    pub fn describe_on(&self, host: &ChangedHost) -> String {
+        format!("On {}, {}", host.node, self.description)
     }
 }
 
@@ -94,15 +92,19 @@ pub fn find_cause_of_stop(changes: &[HostChange], node: &NodeId, at: Option<Naiv
 }
 
 impl Document {
-    /// Iterates over the changes during an incident or shortly before it, except for unrelated packages.
-    pub fn changes_around(&self, incident: &Incident) -> impl Iterator<Item = &HostChange> {
-        let from = incident.from.map(|from| from.instant() - SHORTLY_BEFORE);
+    /// Returns the changes during an incident or shortly before it that can affect a server, in chronological order. A change
+    /// on several hosts has an entry for each.
+    pub fn changes_around(&self, incident: &Incident) -> Vec<(&HostChange, &ChangedHost)> {
+        let Some(from) = incident.from.map(|from| from.instant() - SHORTLY_BEFORE) else { return Vec::new() };
         let to = incident.to.filter(|_| !incident.is_open).map(ReportTimestamp::instant);
-        let is_around = move |host: &ChangedHost| {
-            from.is_some_and(|from| from <= host.at.instant()) && to.is_none_or(|to| host.at.instant() <= to)
-        };
-        self.changes
-            .iter()
-            .filter(move |change| change.kind != ChangeKind::OtherPackage && change.hosts.iter().any(is_around))
+
+        let mut entries = Vec::new();
+        for change in self.changes.iter().filter(|change| change.kind != ChangeKind::OtherPackage) {
+            let is_around =
+                |host: &&ChangedHost| from <= host.at.instant() && to.is_none_or(|to| host.at.instant() <= to);
+            entries.extend(change.hosts.iter().filter(is_around).map(|host| (change, host)));
+        }
+        entries.sort_by_key(|(_, host)| host.at);
+        entries
     }
 }

@@ -29,6 +29,9 @@ pub struct DiagnosisCheck {
     pub condition: Option<String>,
     /// True if the command is read-only.
     pub safe: bool,
+    /// True if the server runs in a container.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_for_container: bool,
     /// Describes the output that confirms the diagnosis.
     pub confirms: String,
     /// What follows from that output. Absent if the rule does not say.

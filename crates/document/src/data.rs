@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::history::LogPosition;
+use crate::incident::Incident;
 use crate::timestamp::ReportTimestamp;
-use crate::{Diagnosis, Source};
 
 /// Whether data was lost or is at risk.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -24,6 +24,23 @@ pub struct DataReport {
     pub missing_fact: Option<String>,
 }
 
+/// The state of the data in the incident of the headline, which every format shows as DATA.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DataSummary {
+    /// The answer for that incident and for the present. Unlike `data.answer`, it leaves out the losses of other incidents.
+    pub answer: DataAnswer,
+    /// The paragraphs of DATA. Empty if the reader need not know about the data.
+    pub remarks: Vec<DataRemark>,
+}
+
+/// One paragraph of DATA.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct DataRemark {
+    pub text: String,
+    /// False if it only confirms that all is well, so that a full screen may leave it out.
+    pub is_essential: bool,
+}
+
 /// One finding about lost or diverged data.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct DataStatement {
@@ -34,8 +51,11 @@ pub struct DataStatement {
     pub text: String,
     /// The lines that show the bootstrap and the loss, in that order.
     pub evidence: Vec<LogPosition>,
-    /// Whether the statement concerns the present state or the latest outage. The first screen shows only these.
+    /// Whether the statement concerns the present state or the latest outage.
     pub is_current: bool,
+    /// For a loss, the time at which it showed. Absent for a statement about the present.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub noticed_at: Option<ReportTimestamp>,
     #[serde(default)]
     pub scope: DataScope,
 }
@@ -75,31 +95,29 @@ impl DataReport {
         self.statements.iter().filter(|statement| statement.is_current)
     }
 
-    /// Returns the latest proven or likely loss of transactions in the day before `end`, with its time.
-    pub fn recent_loss(&self, end: ReportTimestamp) -> Option<(ReportTimestamp, &DataStatement)> {
-        let losses = self
-            .statements
-            .iter()
-            .filter(|statement| statement.is_loss_of_transactions() || statement.scope == DataScope::CachedWriteSets);
-        let (at, loss) = losses.filter_map(|loss| Some((loss.evidence.last()?.at?, loss))).max_by_key(|(at, _)| *at)?;
-        ((end.instant() - at.instant()).num_days() == 0).then_some((at, loss))
+    /// Returns the statements about the present state and about `incident`, most urgent first.
+    pub fn about<'a>(&'a self, incident: Option<&'a Incident>) -> Vec<&'a DataStatement> {
+        let is_own = |at: ReportTimestamp| incident.is_some_and(|incident| incident.includes(at));
+        let statements = Vec::from_iter(self.current().filter(|statement| statement.noticed_at.is_none_or(is_own)));
+
+        // A loss stays part of its incident, although further nodes have failed since.
+        let is_harmful = |statement: &&DataStatement| statement.answer < DataAnswer::Unknown;
+        match incident.and_then(|incident| incident.data.as_ref()).filter(is_harmful) {
+            Some(loss) if !statements.iter().any(is_harmful) => vec![loss],
+            _ => statements,
+        }
     }
+}
 
-    /// Returns the clause that the headline needs if the latest incident lost data, unless `diagnosis` is about that loss.
-    pub fn loss_note(&self, diagnosis: Option<&Diagnosis>) -> Option<&'static str> {
-        let loss = self.current().find(|statement| statement.is_loss_of_transactions())?;
-        let line = loss.evidence.last()?;
-        let note = if loss.answer == DataAnswer::Lost { "transactions were lost" } else { "transactions may be lost" };
-        let Some(diagnosis) = diagnosis else { return Some(note) };
-
-        // A doubt about the overwritten data of another node would read as a consequence of this fault.
-        let is_elsewhere = !loss.nodes.is_empty() && loss.nodes.iter().all(|node| !diagnosis.node.contains(node));
-        let is_unrelated = loss.answer == DataAnswer::MayBeLost
-            && is_elsewhere
-            && diagnosis.source == Source::Check
-            && diagnosis.effect.is_some();
-        let is_cited = diagnosis.evidence.iter().any(|cited| cited.input == line.input && cited.line == line.line);
-        (!is_cited && !is_unrelated).then_some(note)
+/// Returns the words with which a statement begins.
+pub fn label_of(answer: DataAnswer) -> &'static str {
+    match answer {
+        DataAnswer::AboutToBeLost => "Data is about to be lost",
+        DataAnswer::MayDiffer => "Data may differ",
+        DataAnswer::Lost => "Data was lost",
+        DataAnswer::MayBeLost => "Data may have been lost",
+        DataAnswer::Unknown => "Unknown",
+        DataAnswer::NoneLost => "None lost",
     }
 }
 
@@ -111,14 +129,27 @@ impl From<DataStatement> for DataReport {
 }
 
 impl DataStatement {
-    fn is_loss_of_transactions(&self) -> bool {
+    /// Creates a statement about the present state that cites no line. `text` must be escaped.
+    pub fn current(answer: DataAnswer, nodes: Vec<NodeId>, text: String) -> Self {
+        let scope = DataScope::Transactions;
+        Self { answer, nodes, text, evidence: Vec::new(), is_current: true, noticed_at: None, scope }
+    }
+
+    /// Returns whether transactions of the cluster were, or may have been, discarded.
+    pub fn is_loss_of_transactions(&self) -> bool {
         matches!(self.answer, DataAnswer::Lost | DataAnswer::MayBeLost) && self.scope != DataScope::LocalChanges
     }
 
-    /// Returns the text, followed by the locations of its evidence.
-    pub fn with_evidence(&self) -> String {
-        let lines: Vec<String> = self.evidence.iter().map(|line| format!("{}:{}", line.input, line.line)).collect();
-        if lines.is_empty() { self.text.clone() } else { format!("{} See {}.", self.text, lines.join(", ")) }
+    /// Returns the sentences without the answer with which `text` begins.
+    pub fn reason(&self) -> String {
+        let reason = self.text.strip_prefix(label_of(self.answer)).and_then(|rest| rest.strip_prefix(": "));
+        reason.map_or_else(|| self.text.clone(), |reason| format!("The basis for DATA: {reason}"))
+    }
+
+    /// Returns the sentence that cites its evidence, or `None` if it has none.
+    pub fn citation(&self) -> Option<String> {
+        let lines = Vec::from_iter(self.evidence.iter().map(|line| format!("{}:{}", line.input, line.line)));
+        (!lines.is_empty()).then(|| format!("See {}.", lines.join(", ")))
     }
 }
 

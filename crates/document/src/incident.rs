@@ -311,6 +311,17 @@ pub struct RecurringCause {
 }
 
 impl Incident {
+    /// Returns whether the time `at` is in its period. One that only the files of the nodes show has none.
+    pub fn includes(&self, at: ReportTimestamp) -> bool {
+        self.from.is_some_and(|from| from.instant() <= at.instant()) && self.lasts_until(at)
+    }
+
+    /// Returns whether it has not ended before `at`.
+    pub fn lasts_until(&self, at: ReportTimestamp) -> bool {
+        // The end is known to a second, and the next incident may follow immediately.
+        self.is_open || self.to.is_some_and(|end| at.instant() < end.instant() + chrono::TimeDelta::seconds(1))
+    }
+
     /// Returns the answer to the question whether transactions were lost in this incident.
     pub fn data_answer(&self) -> DataAnswer {
         self.data.as_ref().map_or(DataAnswer::Unknown, |statement| statement.answer)

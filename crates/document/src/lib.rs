@@ -104,16 +104,23 @@ pub struct Document {
     /// failure in which `cluster_outage` does not give that answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
+    /// True if `service` states the time at which the logs end.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_service_dated: bool,
     /// True if the cluster serves clients, but is so small now that the failure of one more member can end its quorum.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_no_reserve: bool,
     /// Whether transactions were lost or are at risk. Absent if the evidence shows no position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<data::DataReport>,
+    /// What the first screen says about the data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_summary: Option<data::DataSummary>,
     /// Why each member that does not serve clients is out of service.
     #[serde(default)]
     pub explanation: explanation::Explanation,
-    /// The independent faults of the headline's incident, in the order in which they began. If it is over, its trigger.
+    /// The independent faults of the headline's incident: first what keeps members out, and then why they have left. If
+    /// the incident is over, its trigger.
     #[serde(default)]
     pub causes: Vec<cause::Cause>,
     /// Up to five observations that may point to the cause, the most specific first. Present only if a failure has no
@@ -457,6 +464,9 @@ pub struct Diagnosis {
     pub release_advice: Option<String>,
     /// The nodes whose logs show the fault.
     pub observed_by: Vec<NodeId>,
+    /// The one of them that is the subject of `cause`, unless that node is at fault itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub observer: Option<NodeId>,
     pub first_seen: Option<ReportTimestamp>,
     pub last_seen: Option<ReportTimestamp>,
     /// The time of `first_seen` in cluster time, which is adjusted for clock skew.
@@ -797,6 +807,8 @@ impl Document {
             service: None,
             has_no_reserve: false,
             data: None,
+            data_summary: None,
+            is_service_dated: false,
             explanation: explanation::Explanation::default(),
             causes: Vec::new(),
             leads: Vec::new(),

@@ -27,4 +27,7 @@ pub struct RecoverySummary {
     /// What FIX would show if the diagnosis with this rank were the headline. Only `follow` asks for these.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub fix_by_rank: BTreeMap<usize, FixOutline>,
+    /// The remedies whose repairs the first screen has, each as the rank of its diagnosis and its zero-based index there.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub remedies_in_fix: Vec<(usize, usize)>,
 }

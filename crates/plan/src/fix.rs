@@ -1,8 +1,10 @@
 //! Writes FIX, which is the checked plan in brief, and the command that shows its success.
 //!
-//! FIX decides nothing. It lists the steps of the plan in order, each as its [`Outline`] says. It has the commands that
-//! operate a server only if it can show all of them with all of their guards. Otherwise it is an outline, and refers to the
-//! runbook. If it asks for a collection, it ends there.
+//! FIX decides nothing. It lists the steps of the plan in order, each as its [`Outline`] says. A step that operates a server
+//! has its command only with all of its guards, and only if the steps before it have theirs. The first screen ends at a
+//! [`Pause`] before a bootstrap and before any step without its command. If FIX asks for a collection, it ends there.
+
+use std::ops::Range;
 
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_readiness::Obstacle;
@@ -32,8 +34,9 @@ const MAX_COMMAND_BYTES: usize = 220;
 /// The same limit for a command that starts a server or forms a primary component, which includes its guards.
 const MAX_GUARDED_COMMAND_BYTES: usize = 600;
 
-/// A repair with more commands is left to the runbook.
+/// A repair with more commands, or with more bytes in all of them, is left to the runbook.
 const MAX_REPAIR_COMMANDS: usize = 2;
+const MAX_REPAIR_BYTES: usize = 280;
 
 /// The changes and precautions of the recovery plan in brief. Without a plan, it has the repairs of one diagnosis, or
 /// the prevention for a resolved fault.
@@ -50,6 +53,18 @@ pub struct FixOutline {
     /// What follows the last item. Absent if no item can fail, and none lacks its command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub way_out: Option<WayOut>,
+    /// Where the first screen leaves the rest to the runbook. Absent if it has all steps.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pause: Option<Pause>,
+}
+
+/// A point at which no server waits for the next step, so that a reader has time to get the runbook.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Pause {
+    /// The number of items before it, which can be typed as they are.
+    pub after: usize,
+    /// The later repairs, decisions and risks, without the commands that operate a server.
+    pub outlook: Vec<OutlineItem>,
 }
 
 /// Where FIX sends a reader who cannot go on with its steps.
@@ -152,7 +167,7 @@ impl FixOutline {
     fn new(items: Vec<OutlineItem>, way_out: Option<WayOut>) -> Self {
         let risk = items.iter().map(|item| item.risk).max().unwrap_or(Risk::None);
         let lines = items.iter().flat_map(|item| item.lines.clone()).collect();
-        let outline = Self { text: String::new(), risk, lines, items, way_out };
+        let outline = Self { text: String::new(), risk, lines, items, way_out, pause: None };
         let mut steps = Vec::new();
         for (prefix, items) in outline.numbered() {
             steps.push(prefix + &Vec::from_iter(items.iter().map(OutlineItem::summary)).join(" "));
@@ -167,7 +182,17 @@ impl FixOutline {
     /// Iterates over the numbered steps, each with a prefix such as `2. ` and its items. The prefix is empty for a single
     /// step, and `Later: ` for a repair of the next plan.
     pub fn numbered(&self) -> impl Iterator<Item = (String, &[OutlineItem])> {
-        let steps = self.items.chunk_by(|left, right| left.number == right.number && left.number > 0);
+        self.number(&self.items)
+    }
+
+    /// Returns the items before the pause, or all of them if there is none.
+    pub fn first_items(&self) -> &[OutlineItem] {
+        self.pause.as_ref().and_then(|pause| self.items.get(..pause.after)).unwrap_or(&self.items)
+    }
+
+    /// Works like [`Self::numbered`] for some consecutive `items`.
+    pub fn number<'a>(&self, items: &'a [OutlineItem]) -> impl Iterator<Item = (String, &'a [OutlineItem])> {
+        let steps = items.chunk_by(|left, right| left.number == right.number && left.number > 0);
         steps.map(|items| match items[0].number {
             _ if items.len() == self.items.len() => (String::new(), items),
             0 => ("Later: ".to_owned(), items),
@@ -198,32 +223,35 @@ impl FixOutline {
             steps.extend(plan.continuation.iter().cloned());
         }
         let ends_with_request = end_at_collection(&mut steps);
-        let form = Form::of(&steps);
-        let mut items = outline(&steps, form);
+        let (form, typed) = (Form::of(&steps), count_typed_steps(&steps));
+        let is_join = |step: &&Step| {
+            step.action == Action::Start
+                && step.precondition == Precondition::PrimaryComponent
+                && step.outline != Outline::Omitted
+        };
+        let first_join = steps.iter().find(is_join).filter(|_| !forms_component(plan));
+        let write = |range: Range<usize>, form| outline(&steps[range], form, first_join);
 
-        let forms_component = |step: &Step| {
-            matches!(step.action, Action::Bootstrap | Action::ForcePrimary)
-                || step.precondition == Precondition::NoPrimaryComponent
+        let first_items = write(0..typed, Form::Commands);
+        let later_items = write(typed..steps.len(), Form::Outline);
+        let pause = (typed < steps.len()).then(|| Pause::new(&first_items, &later_items));
+        let mut items = match form {
+            Form::Commands => write(0..steps.len(), form),
+            Form::Outline => [first_items, later_items].concat(),
         };
-        let is_join = |item: &&mut OutlineItem| {
-            item.action == Action::Start && item.precondition == Precondition::PrimaryComponent
-        };
-        // The branch of a package command stops the last member before it bootstraps that.
-        let branches = plan.steps.iter().filter(|step| step.installs.is_none()).flat_map(|step| &step.branches);
-        let branch_steps = branches.flat_map(|branch| &branch.steps);
-        if !plan.steps.iter().chain(&plan.continuation).chain(branch_steps).any(forms_component)
-            && let Some(first_join) = items.iter_mut().find(is_join)
-        {
-            let lead_in = first_join.start_guard.as_ref().map_or("", StartGuard::lead_in);
-            let end = first_join.text.trim_suffix(lead_in).len();
-            first_join.text.insert_str(end, " Do not bootstrap.");
-        }
         if !ends_with_request {
-            items.extend(outline(&plan.postponed, Form::Outline));
+            items.extend(outline(&plan.postponed, Form::Outline, None));
         }
 
         let has_work = items.iter().any(|item| !matches!(item.action, Action::Protect | Action::Inspect));
-        has_work.then(|| Self::new(items, way_out(&steps, form)))
+        has_work.then(|| Self { pause, ..Self::new(items, way_out(&steps, form)) })
+    }
+
+    /// Returns the outline without a pause, if it has the commands of all steps.
+    #[must_use]
+    pub fn without_pause(self) -> Self {
+        let lacks_commands = self.way_out == Some(WayOut::Runbook);
+        Self { pause: self.pause.filter(|_| lacks_commands), ..self }
     }
 
     /// Outlines the repairs of a fault that no plan covers, or else its first advice that operates no server.
@@ -247,7 +275,7 @@ impl FixOutline {
         steps.splice(..0, request_for_cause(state, fault));
         end_at_collection(&mut steps);
         number_steps(&mut steps, 0);
-        let mut items = outline(&steps, Form::of(&steps));
+        let mut items = outline(&steps, Form::of(&steps), None);
         if is_only_search {
             items.iter_mut().for_each(|item| item.changes.clear());
         }
@@ -262,6 +290,49 @@ impl OutlineItem {
         let code = self.diff.iter().chain(self.lines.iter().take(self.command_count));
         self.text.clone() + &String::from_iter(code.map(|line| format!(" `{line}`")).chain(keep))
     }
+}
+
+impl Pause {
+    /// Places the pause between the items that can be typed and the `later` ones. The last checks belong to the step that they
+    /// guard, unless FIX would have no command without them.
+    fn new(typed: &[OutlineItem], later: &[OutlineItem]) -> Self {
+        let last_action = typed.iter().rposition(|item| item.action != Action::Inspect);
+        let first_command = typed.iter().position(|item| !item.lines.is_empty() || !item.diff.is_empty());
+        let after = last_action.max(first_command).map_or(0, |index| index + 1);
+
+        let is_notable = |item: &&OutlineItem| {
+            use Action::{Bootstrap, Collect, Decide, Fix, ForcePrimary, Merge, ReloadTls};
+            item.risk == Risk::DataLoss
+                || matches!(item.action, Fix | ReloadTls | Decide | Bootstrap | ForcePrimary | Merge | Collect)
+        };
+        // Without a command to show, FIX at least says how the runbook begins.
+        let (first, rest) = later.split_at(usize::from(after == 0).min(later.len()));
+        Self { after, outlook: first.iter().chain(rest.iter().filter(is_notable)).cloned().collect() }
+    }
+}
+
+/// Returns how many of the first `steps` the first screen can have with their commands. With its guards, a bootstrap alone
+/// would fill half of it. No member is stopped shortly before the pause, because it would stay down.
+fn count_typed_steps(steps: &[Step]) -> usize {
+    let is_left_to_runbook = |step: &Step| step.action == Action::Bootstrap || !can_be_shown(step);
+    let Some(end) = steps.iter().position(is_left_to_runbook) else { return steps.len() };
+
+    let is_kept_down = |(index, step): (usize, &Step)| {
+        let is_started = |later: &Step| later.action == Action::Start && later.nodes == step.nodes;
+        step.action == Action::Stop && step.stops_member && !steps[index..end].iter().any(is_started)
+    };
+    steps[..end].iter().enumerate().position(is_kept_down).unwrap_or(end)
+}
+
+/// Returns whether a step of `plan`, or of one of its branches, forms a primary component.
+fn forms_component(plan: &Plan) -> bool {
+    // The branch of a package command stops the last member before it bootstraps that.
+    let branches = plan.steps.iter().filter(|step| step.installs.is_none()).flat_map(|step| &step.branches);
+    let mut steps = plan.steps.iter().chain(&plan.continuation).chain(branches.flat_map(|branch| &branch.steps));
+    steps.any(|step| {
+        matches!(step.action, Action::Bootstrap | Action::ForcePrimary)
+            || step.precondition == Precondition::NoPrimaryComponent
+    })
 }
 
 /// Removes the steps after the first collection that FIX lists, and returns whether there is one. The new plan replaces them.
@@ -356,13 +427,14 @@ struct Operation<'a> {
     is_first_change: bool,
 }
 
-/// Returns one item for each operation of `steps`.
-fn outline(steps: &[Step], form: Form) -> Vec<OutlineItem> {
+/// Returns one item for each operation of `steps`. That of `first_join` warns against a bootstrap.
+fn outline(steps: &[Step], form: Form, first_join: Option<&Step>) -> Vec<OutlineItem> {
     let operations = group_operations(steps, form);
     let mut items: Vec<OutlineItem> = Vec::new();
 
     for (index, operation) in operations.iter().enumerate() {
-        let mut item = operation.to_item(form);
+        let is_first_join = first_join.is_some_and(|join| std::ptr::eq(join, operation.first()));
+        let mut item = operation.to_item(form, if is_first_join { " Do not bootstrap." } else { "" });
         // A start in the background returns before its node has joined.
         if let Some(previous) = index.checked_sub(1).map(|earlier| &operations[earlier])
             && form == Form::Commands
@@ -451,7 +523,8 @@ impl Operation<'_> {
         questions
     }
 
-    fn to_item(&self, form: Form) -> OutlineItem {
+    /// Writes its item. `warning` follows the instruction.
+    fn to_item(&self, form: Form, warning: &str) -> OutlineItem {
         let step = self.first();
         let (mut text, mut lines) = match (form, test_of(step)) {
             (Form::Commands, Some(test)) if step.action == Action::Inspect => {
@@ -460,9 +533,9 @@ impl Operation<'_> {
             (Form::Commands, _) if step.action.is_change() && step.action != Action::Fix => {
                 let (command, has_parts) = self.guarded_command();
                 let lead_in = step.start_guard.as_ref().map_or("", StartGuard::lead_in);
-                (self.describe() + if has_parts { EXPECT_DONE } else { lead_in }, vec![command])
+                (self.describe() + warning + if has_parts { EXPECT_DONE } else { lead_in }, vec![command])
             }
-            _ => (self.describe(), self.separate_commands(form)),
+            _ => (self.describe() + warning, self.separate_commands(form)),
         };
         let command_count = lines.len();
         // The same step can also name the node that must keep running.
@@ -541,7 +614,7 @@ impl Operation<'_> {
         let is_in_order = form == Form::Commands || self.is_first_change;
         let is_repair = matches!(step.action, Action::Fix | Action::ReloadTls | Action::StopWrites);
         // An edit is shown as its diff, and a package command needs the branches of the runbook.
-        let is_short = step.run.len() <= MAX_REPAIR_COMMANDS && step.run.concat().len() <= MAX_COMMAND_BYTES;
+        let is_short = step.run.len() <= MAX_REPAIR_COMMANDS && step.run.concat().len() <= MAX_REPAIR_BYTES;
         let is_plain =
             is_short && step.diff().is_empty() && step.installs.is_none() && step.run.iter().all(Command::is_complete);
         let has_one_command = self.steps.iter().all(|other| other.run == step.run);

@@ -46,7 +46,7 @@ pub mod state;
 mod steps;
 
 pub use command::{Command, Line};
-pub use fix::{FixOutline, OutlineItem, SuccessCheck, WayOut, collect_command, success_check};
+pub use fix::{FixOutline, OutlineItem, Pause, SuccessCheck, WayOut, collect_command, success_check};
 use galera_rca_readiness::repair::{Change, Repair};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, RunbookStage};
@@ -204,6 +204,9 @@ pub struct Step {
     /// Whether its commands need a temporary pod on the volume of its node. Not serialized.
     #[serde(skip)]
     pub needs_open_volume: bool,
+    /// Whether it stops a server that is a member of a primary component. Not serialized.
+    #[serde(skip)]
+    pub stops_member: bool,
     /// Whether it opens the path between two nodes, which can connect any servers that run. Not serialized.
     #[serde(skip)]
     pub restores_link: bool,

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::NaiveDateTime;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::state::OperationalState;
+use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::option_file::normalize_option_name;
 use galera_rca_node::configuration::table::option_tables;
 use galera_rca_rules::tables::{
@@ -16,12 +17,11 @@ use galera_rca_text::printable::sanitize;
 
 use crate::configuration::spelling::intended_name;
 use crate::finding::fix_text;
-use crate::hidden::add_exact_changes;
 use crate::last_start::{changed_options, have_files_changed};
 use crate::node_config::collected_path;
 use crate::repair::{Change, Repair};
 use crate::tls::{TlsPurpose, TrustTable};
-use crate::{CheckFinding, NodeConfig, backup_filter, cluster, configuration};
+use crate::{CheckFinding, NodeConfig, configuration};
 
 /// A condition, which may be narrowed to one option or one aspect of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -165,13 +165,18 @@ impl Obstacle {
     }
 }
 
-/// Returns the text of a check's repair. If that is about a line of `node` in a collection, it says which.
+/// Returns the text of a check's repair. If its evidence has the line of `node` that it is about, it says which.
 fn manual_change(node: Option<&NodeConfig>, check: &ConfigCheck, finding: &CheckFinding) -> Change {
     let (text, paste) = (finding.render(&check.remedy().instruction()), fix_text(check, finding));
     let pasted_option = normalize_option_name(paste.split('=').next().unwrap_or_default().trim());
-    let setting =
-        node.and_then(|node| node.server.get(&pasted_option).or(node.server.get(&finding.render(&check.subject))));
-    if let Some(setting) = setting
+    let subject = finding.render(&check.subject);
+
+    let is_changed = |setting: &&ServerSetting| setting.name == subject || setting.name == pasted_option;
+    let settings = Vec::from_iter(node.into_iter().flat_map(|node| node.server.iter()).filter(is_changed));
+    let cited = finding.evidence.iter().find_map(|line| {
+        settings.iter().find(|setting| setting.position.file == line.input && setting.position.line == line.line)
+    });
+    if let Some(setting) = cited
         && let Some(file) = collected_path(&setting.position.file)
     {
         let (option, line) = (sanitize(&setting.name), setting.position.line);
@@ -280,15 +285,6 @@ impl Readiness {
             };
         }
         readiness
-    }
-
-    /// Evaluates option files without any other evidence. No condition is then [`Status::Met`].
-    pub fn of_option_files(configurations: &[NodeConfig]) -> Self {
-        let mut findings = cluster::findings(configurations, &[], None);
-        findings.extend(configurations.iter().flat_map(|node| configuration::findings(node, Default::default())));
-        findings.extend(backup_filter::findings(configurations));
-        add_exact_changes(&mut findings, configurations);
-        Self::evaluate(&mut findings, configurations, TrustTable::default(), &ClusterModel::without_logs())
     }
 
     /// Returns whether `node` meets a requirement.

@@ -56,8 +56,16 @@ pub enum Change {
     AdmitPaths { unit: String, paths: Vec<String>, despite: String, is_home: bool },
     /// A unit file or drop-in no longer passes `argument` to the server.
     RemoveUnitArgument { file: String, argument: String },
-    /// `filter` accepts new TCP connections to `ports` from or to the addresses `peers`, and no others.
-    OpenPorts { ports: Vec<u16>, peers: Vec<String>, direction: Direction, filter: PacketFilter },
+    /// `filter` accepts new TCP connections to `ports` from or to the addresses `peers`, and no others. The
+    /// `reply_filters`, which track no connections, accept the replies.
+    OpenPorts {
+        ports: Vec<u16>,
+        peers: Vec<String>,
+        direction: Direction,
+        filter: PacketFilter,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        reply_filters: Vec<PacketFilter>,
+    },
     /// `filter` accepts clients on `port` from the networks `sources`. A plan does this only after its last check.
     OpenClientPort { port: u16, sources: Vec<String>, filter: PacketFilter },
     /// A person installs `program`, which Debian ships in `package`.
@@ -138,6 +146,12 @@ pub enum Direction {
 }
 
 impl Direction {
+    /// Returns the direction of the replies.
+    #[must_use]
+    pub fn opposite(self) -> Self {
+        if self == Self::Incoming { Self::Outgoing } else { Self::Incoming }
+    }
+
     /// Returns the word that precedes the other end of the connection.
     pub(crate) fn preposition(self) -> &'static str {
         if self == Self::Incoming { "from" } else { "to" }
@@ -159,6 +173,13 @@ pub enum PacketFilter {
     },
     Ufw,
     Firewalld,
+}
+
+impl PacketFilter {
+    /// Returns whether a rule that a plan adds outlasts a reload and a boot.
+    pub fn saves_changes(&self) -> bool {
+        matches!(self, Self::Ufw | Self::Firewalld)
+    }
 }
 
 /// Writes the place of a rule as a noun phrase, such as `the nftables chain inet filter input`.
@@ -321,9 +342,11 @@ impl Change {
                 format!("Exempt {} from {despite}, with {directives} in a drop-in for {unit}.", paths.join(", "))
             }
             Self::RemoveUnitArgument { file, argument } => format!("Remove {argument} from {file}."),
-            Self::OpenPorts { ports, peers, direction, filter } => {
+            Self::OpenPorts { ports, peers, direction, filter, reply_filters } => {
+                let replies = if reply_filters.is_empty() { "" } else { ", and the replies" };
+                let saving = if filter.saves_changes() { "" } else { " Make that permanent." };
                 format!(
-                    "Allow TCP {} {} {} in {filter}.",
+                    "Allow TCP {} {} {} in {filter}{replies}.{saving}",
                     describe_ports(ports),
                     direction.preposition(),
                     peers.join(", ")

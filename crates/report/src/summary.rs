@@ -8,7 +8,6 @@ use galera_rca_document::DiagnosisCheck;
 use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::incident::EventKind;
 use galera_rca_document::left_out::LeftOutReason;
-use galera_rca_document::node_id::NodeId;
 use galera_rca_document::node_status::{Answer, NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
@@ -69,11 +68,9 @@ pub(crate) fn node_in_command(document: &Document, name: &str) -> String {
 
 /// Returns where and how to run `verify`, if that can decide a check whose command lacks the paths of the TLS files of a host.
 pub(crate) fn verify_in_place_of(document: &Document, check: &DiagnosisCheck) -> Option<(String, String)> {
-    const CONTAINER_TOOLS: [&str; 3] = ["docker ", "podman ", "kubectl "];
     let condition = node_conditions().get(check.condition.as_deref()?)?;
     let lacks_only_tls_paths = !check.missing.is_empty() && check.missing.iter().all(|name| name.starts_with("ssl_"));
-    let is_on_host = !CONTAINER_TOOLS.iter().any(|tool| check.run.contains(tool));
-    if condition.decided_by.is_none() || !lacks_only_tls_paths || !is_on_host {
+    if condition.decided_by.is_none() || !lacks_only_tls_paths || check.is_for_container {
         return None;
     }
 
@@ -423,11 +420,10 @@ pub(crate) fn short_file_name<'a>(document: &Document, input: &'a str) -> &'a st
     input.rmatch_indices('/').map(|(at, _)| &input[at + 1..]).find(is_unique).unwrap_or(input)
 }
 
-/// Returns the line that proves a fault. Of several nodes that have logged it, the subject of its cause is preferred.
+/// Returns the line that proves a fault. Of several nodes that have logged it, the one in its cause is preferred.
 pub(crate) fn quoted_line(diagnosis: &Diagnosis) -> Option<&Evidence> {
-    let subject = diagnosis.cause.split(' ').next().map(NodeId::new).filter(|node| !diagnosis.node.contains(node));
     let decisive = diagnosis.evidence.iter().filter(|line| line.role == EvidenceRole::Decisive);
-    decisive.min_by_key(|line| subject.as_ref().is_none_or(|node| !line.node.is_only(node)))
+    decisive.min_by_key(|line| diagnosis.observer.as_ref().is_none_or(|node| !line.node.is_only(node)))
 }
 
 /// Says when a server died, which no line of its own shows. Returns `None` for any other fault.

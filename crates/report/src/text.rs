@@ -108,7 +108,7 @@ pub(crate) fn write_sections(out: &mut dyn Write, sections: &[Section<'_>], opti
         writer.write_title(section, previous.replace(section.kind))?;
         match section.kind {
             // Its blocks have the same content, but not the alignment and the styles of the screen.
-            SectionKind::Summary(document) => screen::write(writer.page.out, document, options)?,
+            SectionKind::Summary(document) => screen::write_before_details(writer.page.out, document, options)?,
             kind => section.blocks.iter().try_for_each(|block| writer.write_block(block, kind))?,
         }
     }

@@ -31,8 +31,6 @@ pub mod pattern;
 pub mod placeholder;
 pub mod read;
 pub mod schema;
-pub mod similarity;
 pub mod table;
 pub mod tables;
 pub mod tag;
-pub mod terms;

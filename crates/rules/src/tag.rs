@@ -33,6 +33,11 @@ pub enum Tag {
     Membership,
     /// It reports that the data or the definitions of the nodes differ.
     Inconsistency,
+    /// It reports the state of an asynchronous replication channel.
+    ReplicaChannel,
+    /// It reports what the end or the departure of a member does to an operation in progress, such as a state transfer or a
+    /// change of view. That is no fault beside another one.
+    Interruption,
     /// It reports a table that an SST has not copied.
     IncompleteSst,
     /// It reports that a supervisor has ended a start because of its duration, which says nothing about the next start.

@@ -263,7 +263,12 @@ impl ScannedInputs {
     }
 
     /// Finds the faults that a file would add to its node. `model` is the one that [`Self::analyze`] passes to its query.
-    pub fn assess(&self, file: &Candidate<'_>, model: &ClusterModel<'_>, env: &dyn HostEnv) -> Option<candidate::Assessment> {
+    pub fn assess(
+        &self,
+        file: &Candidate<'_>,
+        model: &ClusterModel<'_>,
+        env: &dyn HostEnv,
+    ) -> Option<candidate::Assessment> {
         assess(&self.node_files, file, model, &DiscoveredFilesEnv { discovered: &self.discovered, fallback: env })
     }
 

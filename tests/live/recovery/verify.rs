@@ -37,6 +37,7 @@ fn present_facts_override_saved_logs() {
 
     a_corrected_option_is_tested_with_its_new_value(&cluster);
     a_repaired_owner_is_no_failure(&cluster);
+    a_standalone_node_is_a_failure(&cluster);
     a_primary_node_gets_no_bootstrap(&cluster);
     a_joiner_finds_its_own_firewall(&cluster);
 }
@@ -63,6 +64,19 @@ fn a_repaired_owner_is_no_failure(cluster: &Cluster) {
         .run("stop db3; on db3 'chown -R root: /var/lib/mysql'; start_once; on db3 'chown -R mysql: /var/lib/mysql'");
     cluster.run("rejoin db3");
     cluster.expect(("desk", OVER_SSH), 0, &[], &["Confirmed:"]);
+}
+
+/// An upgrade can replace the option file of the cluster with that of the package.
+fn a_standalone_node_is_a_failure(cluster: &Cluster) {
+    const FILE: &str = "/etc/mysql/mariadb.conf.d/60-galera.cnf";
+    cluster.run(SAVE_LOGS);
+    cluster
+        .run(&format!("stop db3; on db3 'mv {FILE} {FILE}.dpkg-old; echo [galera] >{FILE}; systemctl start mariadb'"));
+    let with_own_log = "sudo galera-rca verify -y --brief --width 400";
+    for run in [("db3", with_own_log), ("db3", ON_NODE), ("desk", OVER_SSH)] {
+        cluster.expect(run, 1, &["FAILURE", "without Galera"], &["HEALTHY", "No sign of a loss"]);
+    }
+    cluster.run(&format!("stop db3; on db3 'mv {FILE}.dpkg-old {FILE}'; rejoin db3"));
 }
 
 fn a_primary_node_gets_no_bootstrap(cluster: &Cluster) {

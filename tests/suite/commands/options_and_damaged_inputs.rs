@@ -484,7 +484,8 @@ fn analysis_result(outcome: &RunOutcome) -> Value {
 
 /// Removes the statements about lost data from a document, and returns whether one of them denied a loss.
 fn take_data_answers(document: &mut Value) -> bool {
-    let mut answers = Vec::from_iter(document.as_object_mut().and_then(|fields| fields.remove("data")));
+    let mut answers =
+        Vec::from_iter(["data", "data_summary"].iter().filter_map(|key| document.as_object_mut()?.remove(*key)));
     for incident in document.get_mut("incidents").and_then(Value::as_array_mut).into_iter().flatten() {
         answers.extend(incident.as_object_mut().and_then(|fields| fields.remove("data")));
     }

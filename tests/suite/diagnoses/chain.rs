@@ -36,7 +36,7 @@ fn every_format_has_the_same_fix() {
             // Some formats add the risk and the explanation of a term to an item.
             let shown = risk.replace_all(after_label, "").replace(" \\ ", " ");
             let mut remaining = &*shown;
-            for item in &outline.items {
+            for item in outline.first_items().iter().chain(outline.pause.iter().flat_map(|pause| &pause.outlook)) {
                 for part in [&item.text].into_iter().chain(&item.lines) {
                     let found = remaining.split_once(&*risk.replace_all(part, "").replace("  ", " "));
                     (_, remaining) = found.unwrap_or_else(|| panic!("{command:?} lacks '{part}':\n{output}"));

@@ -282,8 +282,9 @@ fn saved_catalogs_are_compared_escaped_and_redacted() {
     let redacted = sandbox.run(&["compare", "--full", "--redact", "db1.tsv", "db2.tsv", "db3.tsv"]);
     assert_eq!(redacted.code, 1, "{}", redacted.stderr);
     assert!(["shop", "orders", "price"].iter().all(|name| !redacted.text().contains(name)), "{}", redacted.text());
-    let advice = ["SST from node-1.", "`--keep '<node-1>'`"];
-    assert!(advice.iter().all(|text| redacted.text().contains(text)), "{}", redacted.text());
+    assert!(redacted.text().contains("`--keep '<node-1>'`"), "{}", redacted.text());
+    let document = sandbox.run(&["compare", "--json", "--redact", "db1.tsv", "db2.tsv", "db3.tsv"]).text();
+    assert!(document.contains("SST from node-1."), "{document}");
     assert_eq!(sandbox.run(&["compare", "--rows=shop", "."]).code, 2);
 }
 

@@ -9,6 +9,7 @@ use galera_rca_plan::Plan;
 use crate::support::episode::oracle::{Judgment, Outcome, judge};
 use crate::support::episode::results::format_results;
 use crate::support::episode::{Episode, ServerState};
+use crate::support::known_misses::KnownMisses;
 use crate::support::{Sandbox, assert_snapshot, repo_root};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_galera-rca");
@@ -44,15 +45,16 @@ fn saved_episodes_have_the_right_status_cause_chain_and_history() {
     });
 }
 
-/// A miss stays visible in the table until the program is fixed.
 #[test]
-fn saved_episodes_have_the_recorded_results_for_all_causes() {
-    let mut table = String::new();
+fn saved_episodes_list_all_causes_apart_from_the_known_misses() {
+    let mut misses = Vec::new();
     for (directory, mut episode) in saved_episodes() {
         episode.rounds.truncate(1);
-        let _ = writeln!(table, "seed {}: {}", episode.seed, judge(&episode, &directory, PROGRAM).cause);
+        if let Outcome::Failed(miss) = judge(&episode, &directory, PROGRAM).cause {
+            misses.push(format!("seed {}: {miss}", episode.seed));
+        }
     }
-    assert_snapshot("episode_causes", &table);
+    KnownMisses::read("tests/incidents/random/known_misses.toml").assert_exactly(&misses);
 }
 
 /// Only a real cluster can show what a plan does, so the reviewed outline of each plan stands in for that check.

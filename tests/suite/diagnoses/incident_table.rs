@@ -12,13 +12,13 @@ use galera_rca_report::text::TextOptions;
 use galera_rca_report::{runbook, screen, text};
 use galera_rca_rules::schema::Maturity;
 use galera_rca_rules::tables::{compare_rules, config_checks, stalls};
-use serde::Deserialize;
 
 use crate::support::analysis::scanner;
 use crate::support::incidents::{
     DiagnosingCommand, Incident, Report, are_incidents_named, check_each, describe_failures, incident_directories,
     is_input_selected, selected_incidents,
 };
+use crate::support::known_misses::KnownMisses;
 use crate::support::truth::{self, Expected, FAULT_KINDS, Fault, keyword, outline_of};
 use crate::support::{
     agreement, assert_snapshot, causes, copies, explanation_properties, plan_properties, printed_commands, repo_root,
@@ -27,6 +27,7 @@ use crate::support::{
 
 const HEADER: &str = "incident | verdict | first diagnosis | data | plan";
 const KNOWN_MISSES: &str = "tests/incidents/known_misses.toml";
+const KNOWN_CAUSE_MISSES: &str = "tests/incidents/known_cause_misses.toml";
 const MAX_LEADS: usize = 5;
 const TEXT_OPTIONS: TextOptions = TextOptions { width: 80, color: false };
 
@@ -34,12 +35,15 @@ const TEXT_OPTIONS: TextOptions = TextOptions { width: 80, color: false };
 const MIN_PERCENT_OF_DEFINITE_STATES: usize = 60;
 
 /// The share of the incidents with known faults in which CAUSE must have one entry for each fault, and no other. The goal
-/// is 90%; `tests/snapshots/causes.snap` lists the misses.
-const MIN_PERCENT_OF_EXACT_CAUSES: usize = 82;
+/// is 90%.
+const MIN_PERCENT_OF_EXACT_CAUSES: usize = 85;
 
 /// The numbers of injected faults, the rows that their screens may have, and the percentage of screens that must fit.
 /// CHECK takes precedence over that limit. The goal for one fault is 97%; `tests/snapshots/screen_rows.snap` lists the misses.
 const SCREEN_LIMITS: [(&[usize], usize, usize); 2] = [(&[1], 24, 92), (&[2, 3], 32, 80)];
+
+/// For each of those limits, the number of screens that exceed it with all of their rows. It may only fall.
+const MAX_LONG_SCREENS: [usize; 2] = [113, 119];
 
 /// All that the tests need from the documents of one incident.
 #[derive(Default)]
@@ -60,6 +64,8 @@ struct Findings {
     definite_states: usize,
     /// The height of the first screen at 80 columns.
     screen_rows: usize,
+    /// The height and the label of its longest section.
+    longest_section: (usize, &'static str),
     /// The rows apart from CHECK.
     limited_rows: usize,
     /// How the entries of CAUSE differ from the faults. `None` if no fault is known, or the screen is a list of incidents.
@@ -86,33 +92,14 @@ fn results() -> &'static Results {
     results
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct KnownMisses {
-    known: Vec<MissesWithReason>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct MissesWithReason {
-    reason: String,
-    misses: Vec<String>,
-}
-
 #[test]
 fn answers_agree_with_the_truth() {
     let Results { incidents, findings } = results();
-    let text = fs::read_to_string(repo_root().join(KNOWN_MISSES)).expect("the list");
-    let list: KnownMisses = toml::from_str(&text).unwrap_or_else(|error| panic!("{KNOWN_MISSES}: {error}"));
-    assert!(list.known.iter().all(|group| !group.reason.is_empty()), "each known miss needs a reason");
-    let mut known = BTreeSet::from_iter(list.known.iter().flat_map(|group| &group.misses));
+    let mut known = KnownMisses::read(KNOWN_MISSES);
     if are_incidents_named() {
         known.retain(|miss| miss.split([':', ' ']).next().is_some_and(|name| findings.contains_key(name)));
     }
-    let actual = BTreeSet::from_iter(findings.values().flat_map(|found| &found.misses));
-    let mut failures = Vec::from_iter(actual.difference(&known).map(|miss| format!("new miss: {miss}")));
-    failures.extend(known.difference(&actual).map(|miss| format!("remove from {KNOWN_MISSES}: {miss}")));
-    assert!(failures.is_empty(), "{}", describe_failures(&failures));
+    known.assert_exactly(findings.values().flat_map(|found| &found.misses));
 
     let definite: usize = findings.values().map(|found| found.definite_states).sum();
     let states: usize = incidents.iter().map(|incident| incident.truth.serves.len()).sum();
@@ -133,9 +120,10 @@ fn cause_lists_exactly_the_faults() {
     }
     let exact = compared - rows.len();
 
-    rows.push("Variants:".to_owned());
     rows.extend(results().findings.values().flat_map(|found| found.missed_causes_of_variants.clone()));
-    assert_snapshot("causes", &format!("CAUSE is exact in {exact} of {compared} incidents.\n{}", rows.join("\n")));
+    let known = KnownMisses::read(KNOWN_CAUSE_MISSES);
+    known.assert_exactly(&rows);
+    assert_snapshot("causes", &format!("CAUSE is exact in {exact} of {compared} incidents.\n{}", known.describe()));
     assert!(100 * exact >= MIN_PERCENT_OF_EXACT_CAUSES * compared, "CAUSE is exact in only {exact} of {compared}");
 }
 
@@ -145,18 +133,21 @@ fn screens_fit_the_terminal() {
         return;
     }
     let (Results { incidents, findings }, mut report) = (results(), String::new());
-    for (faults, max_rows, min_percent) in SCREEN_LIMITS {
+    for ((faults, max_rows, min_percent), max_misses) in SCREEN_LIMITS.into_iter().zip(MAX_LONG_SCREENS) {
         let has_count =
             |incident: &&Incident| incident.truth.faults.as_ref().is_some_and(|own| faults.contains(&own.len()));
         let names = Vec::from_iter(incidents.iter().filter(has_count).map(Incident::name));
         let misses = Vec::from_iter(names.iter().filter(|name| findings[**name].screen_rows > max_rows));
         let (fitting, total) = (names.len() - misses.len(), names.len());
         report += &format!("With {faults:?} faults, {fitting} of {total} screens fit {max_rows} rows.\n");
-        report.extend(misses.iter().map(|name| format!("  {name}: {}\n", findings[**name].screen_rows)));
+        for name in &misses {
+            let Findings { screen_rows, longest_section: (rows, label), .. } = &findings[**name];
+            report += &format!("  {name}: {screen_rows}, because {label} has {rows}\n");
+        }
 
         let within_limit = names.iter().filter(|name| findings[**name].limited_rows <= max_rows).count();
         report += &format!("Apart from CHECK and the commands of FIX, {within_limit} fit.\n");
-        assert!(100 * within_limit >= min_percent * total, "{report}");
+        assert!(100 * within_limit >= min_percent * total && misses.len() <= max_misses, "{report}");
     }
     assert_snapshot("screen_rows", &report);
 }
@@ -227,6 +218,11 @@ fn examine(incident: &Incident) -> Findings {
         let (document, mut redactor, disagreements) = incident.request(&inputs, None).examine(agreement::violations);
         let disagreements = disagreements.iter().flatten().filter(|_| incident.command == DiagnosingCommand::Analyze);
         findings.disagreements = disagreements.map(|problem| format!("{name}: {problem}")).collect();
+        if incident.command == DiagnosingCommand::Analyze {
+            let problems =
+                agreement::of_formats(&document, |number| incident.request(&inputs, None).post_mortem(number));
+            findings.disagreements.extend(problems.iter().map(|problem| format!("{name}: {problem}")));
+        }
         let changes = copies::violations(&document, &mut redactor);
         findings.changes_in_copies = changes.iter().map(|change| format!("{name}: {change}")).collect();
         document
@@ -243,6 +239,7 @@ fn examine(incident: &Incident) -> Findings {
     }
     findings.missed_causes = score_causes(incident.truth.faults.as_deref(), &document);
     findings.screen_rows = screen_properties::count_rows(&first_screen);
+    findings.longest_section = screen_properties::longest_section(&first_screen);
     findings.limited_rows = screen_properties::count_limited_rows(&document);
     findings.reports = first_screen;
     findings.add_reports(&document, &incident.snapshots);

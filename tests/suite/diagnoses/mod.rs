@@ -18,6 +18,7 @@ mod leads;
 mod log_excerpts;
 mod neighbors;
 mod network;
+mod one_answer;
 mod outages;
 mod setting_differences;
 mod single_logs;

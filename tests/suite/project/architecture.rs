@@ -39,7 +39,19 @@ const CRATE_ORDER: &[&str] = &[
 
 /// The modules of the crate `diagnosis`. Each may import only those before it, and `pipeline` may import all.
 const DIAGNOSIS_MODULE_ORDER: &[&str] = &[
-    "finding", "matching", "write", "group", "check", "verify", "inputs", "diagnose", "planning", "restart", "follow",
+    "description",
+    "finding",
+    "situation",
+    "matching",
+    "write",
+    "group",
+    "check",
+    "verify",
+    "inputs",
+    "diagnose",
+    "answer",
+    "restart",
+    "follow",
 ];
 
 /// The crates that only compute: they take text or data and return data.

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use galera_rca_document::data::DataAnswer;
 use galera_rca_document::headline::VerdictLabel;
 use galera_rca_document::{Document, Verdict};
 use galera_rca_report::text::TextOptions;
@@ -35,16 +36,26 @@ fn html_element<'a>(page: &'a str, start_tag: &str) -> &'a str {
 fn warnings(document: &Document) -> Vec<String> {
     let mut warnings = Vec::from_iter(document.missing_evidence.iter().map(|evidence| evidence.summary()));
     warnings.extend(document.inputs.iter().flat_map(|input| input.problems.clone()));
-    warnings.extend(document.data.iter().flat_map(|data| &data.statements).map(|statement| statement.text.clone()));
+    for statement in document.data.iter().flat_map(|data| &data.statements) {
+        // DATA has a short form of an answer that reports no harm, and the details add its reason.
+        let is_harmful = statement.answer < DataAnswer::Unknown;
+        let reason = statement.text.split_once(": ").map(|(_, reason)| reason).filter(|_| !is_harmful);
+        warnings.push(reason.unwrap_or(&statement.text).to_owned());
+    }
     warnings.extend(document.cluster.mixed_versions_note());
-    warnings.extend(document.bootstrap.as_ref().map(|advice| advice.summary()));
+    warnings.extend(document.bootstrap.as_ref().map(|advice| advice.sentences().0));
     warnings.extend(document.diagnoses.iter().map(|diagnosis| diagnosis.title.clone()));
     let Some(first) = document.headline_diagnosis() else { return warnings };
     warnings.extend(first.recovery_note());
     warnings.push(format!("{} confidence", first.confidence_level));
     warnings.extend(first.verify.iter().filter(|check| !check.safe).map(|_| "(not read-only)".to_owned()));
-    for remedy in &first.remedy {
-        match remedy.risk {
+    // The plan knows whether a server is running, so its own risks replace those of the remedies that it has.
+    let in_fix = Vec::from_iter(document.fix.iter().flat_map(|fix| &fix.items));
+    let further = first.remedy.iter().filter(|remedy| {
+        !remedy.kind.is_left_to_planner(remedy.risk) && in_fix.iter().all(|item| !item.text.contains(&remedy.step))
+    });
+    for risk in further.map(|remedy| remedy.risk).chain(in_fix.iter().map(|item| item.risk)) {
+        match risk {
             Risk::DataLoss => warnings.push("can lose data".to_owned()),
             Risk::Restart => warnings.push("requires a restart".to_owned()),
             Risk::None | Risk::Low => {}

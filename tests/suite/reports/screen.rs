@@ -37,7 +37,7 @@ fn every_rule_example_has_a_complete_first_screen() {
 #[test]
 fn full_report_orders_its_sections_and_explains_each_term_once() {
     let text = Sandbox::new().run_at_root(&["samples/tls-untrusted-ca"]).text();
-    let labels = ["STATUS", "CAUSE", "CHECK", "FIX", "EVIDENCE", "REMEDIES", "WHY", "IMPACT", "OTHER CAUSES"];
+    let labels = ["STATUS", "CAUSE", "CHECK", "FIX", "EVIDENCE", "FURTHER STEPS", "WHY", "IMPACT", "OTHER CAUSES"];
     let positions = labels.map(|label| text.find(&format!("\n{label}")).expect(label));
     assert!(positions.is_sorted(), "{text}");
     let text = Sandbox::new().run_at_root(&["samples/sst-user-missing", "--width=1000"]).text();

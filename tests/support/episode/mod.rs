@@ -88,7 +88,7 @@ pub(crate) struct TracedAction {
 }
 
 /// A fault that is in force, and the diagnoses that describe it.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Fault {
     pub name: String,
     /// Its kind in `tests/incidents/faults.toml`, if an event can stand for it in CAUSE or several actions share it.

@@ -14,8 +14,9 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::chain::{self, ReportedIncident};
-use super::{Episode, Fault, ServerState, Truth};
+use super::{Episode, Fault, ServerState, TracedAction, Truth};
 use crate::support::causes;
+use crate::support::truth::Fault as Label;
 use crate::support::wait::TimedCommand as _;
 
 /// The names of the checks, in the order of [`Judgment::outcomes`].
@@ -132,9 +133,10 @@ pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgm
         let is_incident = index == 0;
         // The mistakes of an installation are judged by the effect of the first plan.
         if is_incident && episode.installation.is_none() {
-            judgment.first_cause = check_first_cause(&answer, &round.truth, &episode.faults);
+            let faults = Vec::from_iter(episode.faults.iter().map(|fault| with_arbitrator(fault, episode)));
+            judgment.first_cause = check_first_cause(&answer, &round.truth, &faults);
             judgment.cause = match &judgment.first_cause {
-                Outcome::Passed => check_causes(&answer.json, &episode.faults),
+                Outcome::Passed => check_causes(&answer.json, &faults, episode, &round.truth),
                 other => other.clone(),
             };
             let names_fault = answer.diagnoses.first().is_some_and(|first| first.is_justified_by(&episode.faults));
@@ -237,14 +239,36 @@ fn check_first_cause(answer: &Answer, truth: &Truth, faults: &[Fault]) -> Outcom
     Outcome::Failed(format!("{first} is first, with [{}] in force", names.join(", ")))
 }
 
+/// Returns the action that has brought `fault` about, if the episode has a record of it.
+fn action_of<'e>(fault: &Fault, episode: &'e Episode) -> Option<&'e TracedAction> {
+    episode.trace.iter().rfind(|action| action.name == fault.name)
+}
+
+/// Returns `fault`, which may also be blamed on the arbitrator if that is what its action has stopped.
+fn with_arbitrator(fault: &Fault, episode: &Episode) -> Fault {
+    let stopped = action_of(fault, episode).filter(|_| fault.kind.as_deref() == Some("stop"));
+    let nodes = fault.nodes.iter().chain(stopped.iter().flat_map(|action| &action.nodes)).cloned().collect();
+    Fault { nodes, ..fault.clone() }
+}
+
+/// Returns whether `fault` is a kill or a power cut that is not why any node is out of service: each of its nodes serves
+/// again, or was already down.
+fn is_kill_without_effect(fault: &Fault, episode: &Episode, truth: &Truth) -> bool {
+    let was_down = |node: &String| action_of(fault, episode).is_some_and(|action| !action.serving.contains(node));
+    let serves = |node: &String| matches!(truth.states.get(node), Some(ServerState::Synced | ServerState::Donor));
+    matches!(fault.kind.as_deref(), Some("kill" | "power-loss"))
+        && fault.nodes.iter().all(|node| serves(node) || was_down(node))
+}
+
 /// Requires that CAUSE lists every fault which the evidence shows, and no other.
-fn check_causes(json: &[u8], faults: &[Fault]) -> Outcome {
+fn check_causes(json: &[u8], faults: &[Fault], episode: &Episode, truth: &Truth) -> Outcome {
     let document: Document = match serde_json::from_slice(json) {
         Ok(document) => document,
         Err(error) => return Outcome::Failed(format!("the output is not a document: {error}")),
     };
 
-    let labels = Vec::from_iter(faults.iter().map(Fault::to_label));
+    let to_label = |fault: &Fault| Label { over: is_kill_without_effect(fault, episode, truth), ..fault.to_label() };
+    let labels = Vec::from_iter(faults.iter().map(to_label));
     let misses = causes::describe_misses(&labels, &document);
     if misses.is_empty() { Outcome::Passed } else { Outcome::Failed(misses.join("; ")) }
 }

@@ -18,6 +18,7 @@ const FIXED_FIELDS: &[&str] = &[
     "rule",
     "category",
     "severity",
+    "worst_severity",
     "verdict",
     "role",
     "kind",
@@ -73,7 +74,8 @@ const SUBJECT_FIELDS: &[&str] = &["issuer", "untrusted_issuer", "added"];
 
 /// An object with one of these fields is a step, a branch of a plan, a check, a headline or a data statement. Its `text` is a sentence of
 /// this program and not a log line.
-const FIELDS_NEXT_TO_SENTENCES: &[&str] = &["stage", "on_failure", "run", "risk", "label", "is_current"];
+const FIELDS_NEXT_TO_SENTENCES: &[&str] =
+    &["stage", "on_failure", "run", "risk", "label", "is_current", "is_essential"];
 
 /// Fields that hold a shell command.
 const COMMAND_FIELDS: &[&str] = &["run", "lookup_command"];

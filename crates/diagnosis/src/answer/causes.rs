@@ -20,8 +20,8 @@ use galera_rca_rules::schema::Role;
 use galera_rca_rules::tag::Tag;
 
 use super::{Answer, Facts};
+use crate::answer::planning::Recovery;
 use crate::diagnose::kind::FaultKind;
-use crate::planning::Recovery;
 use crate::write::causes::{CauseEntry, EventMeaning, HeadlineEnding, IdlePacemaker, ListedEvent, Statement};
 
 /// The most events that the screen shows.
@@ -70,7 +70,8 @@ impl Context<'_> {
     }
 }
 
-/// Returns the causes in chronological order, and the most important events that none of them has.
+/// Returns the causes, and the most important events that none of them has. What keeps members out comes before why they
+/// have left. Within both groups, the fault of the headline is first, and the others are in chronological order.
 fn find_causes<'d>(context: &Context<'d>) -> (Vec<CauseEntry<'d>>, Vec<ListedEvent>) {
     let faults = listed_faults(context);
     let state = state_to_tell(context);
@@ -91,10 +92,17 @@ fn find_causes<'d>(context: &Context<'d>) -> (Vec<CauseEntry<'d>>, Vec<ListedEve
 
     causes.sort_by_cached_key(|cause| {
         let began = start_of_cause(context, cause);
-        (began.is_none(), began.map(ReportTimestamp::instant))
+        let is_headline = context.first.is_some_and(|first| cause.diagnosis == Some(first.rank));
+        (!is_in_force(context, cause), !is_headline, began.is_none(), began.map(ReportTimestamp::instant))
     });
 
     (causes, most_important(&events))
+}
+
+/// Returns whether an entry is a fault that must be removed, and not only an event that has taken members out of service.
+fn is_in_force(context: &Context<'_>, cause: &CauseEntry<'_>) -> bool {
+    let fault = cause.diagnosis.and_then(|rank| context.state.diagnosis_with_rank(rank));
+    fault.is_some_and(|fault| matches!(context.kind_of(fault), FaultKind::Cause | FaultKind::Symptom))
 }
 
 /// Returns the diagnoses that have an entry, by rank: the faults of the explanation and the warnings that hinder the
@@ -104,14 +112,14 @@ fn listed_faults<'d>(context: &Context<'d>) -> Vec<&'d Diagnosis> {
     let is_listed = |diagnosis: &&Diagnosis| {
         let is_headline = diagnosis.rank == headline.rank
             && matches!(context.kind_of(diagnosis), FaultKind::Cause | FaultKind::Symptom);
-        let is_in_force = context.state.explanation.has_fault(diagnosis.rank) || hinders_recovery(context, diagnosis);
-        is_headline || (headline.effect.is_some() && is_in_force)
+        let is_reason = context.state.explanation.has_fault(diagnosis.rank) || hinders_recovery(context, diagnosis);
+        is_headline || (headline.effect.is_some() && is_reason)
     };
     context.state.diagnoses.iter().filter(is_listed).collect()
 }
 
 /// Returns the diagnosis that says what the loss of members or a missing bootstrap has led to. That is the headline's,
-/// unless a resulting state has a worse effect, or is the wait of a server that was started after its death.
+/// unless a resulting state has a worse effect, or is the wait for the members that can restore the primary component.
 fn state_to_tell<'d>(context: &Context<'d>) -> Option<&'d Diagnosis> {
     let headline = context.first?;
     let is_death = is_told_by_event(context, headline);
@@ -122,7 +130,7 @@ fn state_to_tell<'d>(context: &Context<'d>) -> Option<&'d Diagnosis> {
 
     let lacks_bootstrap = !context.state.explanation.nodes_kept_out_by(&Reason::NoBootstrap).is_empty();
     let is_needed = |state: &&Diagnosis| {
-        let is_wait = is_death && state.tags.contains(&Tag::WaitsForSavedView);
+        let is_wait = (is_death || context.state.is_cluster_down()) && state.tags.contains(&Tag::WaitsForSavedView);
         let is_missing_bootstrap = lacks_bootstrap && own.is_none() && state.tags.contains(&Tag::Bootstrap);
         let is_resulting_state = context.kind_of(state) == FaultKind::State && state.tags.contains(&Tag::MembersAbsent);
         is_resulting_state
@@ -174,7 +182,7 @@ fn of_outage<'d>(
         let started = Vec::from_iter(waiting.into_iter().filter(|node| !is_idle(node)));
         cause.statements.extend((!started.is_empty()).then_some(Statement::NoBootstrap(started)));
     }
-    (has_reason || state.is_some()).then_some(cause)
+    (!cause.events.is_empty() || !cause.statements.is_empty()).then_some(cause)
 }
 
 /// Returns whether the explanation has an event as the reason for the absence of one of its nodes.
@@ -603,7 +611,8 @@ fn has_passed_without_effect(chain: &[KeyEvent], index: usize) -> bool {
         && later.iter().all(|event| event.caused_by != Some(index))
 }
 
-/// Returns whether an event is only another failed start of nodes whose fault is listed. To its peers, a server that aborts
+/// Returns whether an event is only another failed start, or the kill that has interrupted it, of nodes whose fault is listed.
+/// To its peers, a server that aborts
 /// during its start becomes unreachable.
 fn is_repeated_fault(event: &KeyEvent, explanation: Option<&Diagnosis>, faults: &[&Diagnosis]) -> bool {
     let is_after = |fault: &Diagnosis| {
@@ -611,6 +620,7 @@ fn is_repeated_fault(event: &KeyEvent, explanation: Option<&Diagnosis>, faults: 
     };
     let is_explained_by = |fault: &Diagnosis| match event.kind {
         EventKind::FailedStart => true,
+        EventKind::Kill => fault.tags.contains(&Tag::Interruption) && !event.is_host_failure,
         EventKind::Abort | EventKind::Unreachable => is_after(fault),
         _ => false,
     };

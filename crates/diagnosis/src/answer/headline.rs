@@ -1,10 +1,11 @@
 //! Chooses the headline: the label, the sentence and the check that every report starts with.
 
 use galera_rca_document::assessment::Assessment;
+use galera_rca_document::data::DataAnswer;
 use galera_rca_document::headline::{CheckRef, Headline, VerdictLabel};
 use galera_rca_document::incident::{Incident, IncidentKind};
 use galera_rca_document::node_status::{NodeStatus, StateRemark, join_as_prose};
-use galera_rca_document::{CheckResult, Diagnosis, InputSummary, STATUS_FORMAT, Verdict};
+use galera_rca_document::{CheckResult, Diagnosis, InputSummary, STATUS_FORMAT, Source, Verdict};
 use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{Role, Severity};
@@ -35,10 +36,17 @@ pub(super) fn has_refuted_cause(facts: &Assessment<'_>, first: &Diagnosis) -> bo
     is_ruled_out(first) || (first.role == Some(Role::Symptom) && facts.diagnoses.iter().any(is_ruled_out))
 }
 
-/// Returns the first diagnosis that is no mere advice, unless all of them are only notes.
+/// Returns the first diagnosis that is no mere advice, unless all of them are only notes. If its incident is over, the root
+/// of that incident takes its place.
 fn leading_diagnosis<'a>(facts: &Assessment<'a>) -> Option<&'a Diagnosis> {
     let has_warning = facts.diagnoses.iter().any(|diagnosis| diagnosis.severity > Severity::Info);
-    facts.diagnoses.iter().find(|first| !first.is_suggestion).filter(|first| has_warning || first.is_refuted())
+    let first = facts.diagnoses.iter().find(|first| !first.is_suggestion)?;
+    let root = closed_incident_of(facts, first).and_then(|incident| facts.diagnosis_with_rank(incident.root?));
+    (has_warning || first.is_refuted()).then_some(root.unwrap_or(first))
+}
+
+fn closed_incident_of<'a>(facts: &Assessment<'a>, diagnosis: &Diagnosis) -> Option<&'a Incident> {
+    facts.incident_of(diagnosis).filter(|incident| !incident.is_open && diagnosis.is_resolved())
 }
 
 /// Chooses the headline that is about the cluster. During a failure, `check` begins with it too.
@@ -131,10 +139,8 @@ fn about_absence(facts: &Assessment<'_>, first: Option<&Diagnosis>) -> Option<He
     let is_in_open_incident = |first: &Diagnosis| facts.incident_of(first).is_some_and(|own| own.is_open);
     let is_current = |first: &&Diagnosis| !is_past || is_in_open_incident(first) || facts.has_every_node_left();
     let Some(first) = first.filter(is_current) else {
-        let mut headline = about_node(facts, label, node);
-        headline.text += &describe_loss(facts, None);
         // Errors that no rule knows, and hidden faults, have headlines of their own.
-        return first.and(Some(headline));
+        return first.map(|_| about_node(facts, label, node));
     };
 
     let title = describe_diagnosis(facts, first);
@@ -180,17 +186,35 @@ fn is_caused_by_action(incident: &Incident) -> bool {
     !incident.is_open && incident.root.is_none() && incident.cause.is_some()
 }
 
-/// Returns the title of the `first` diagnosis or of the latest incident, and mentions any loss of data.
+/// Returns the title of the `first` diagnosis, after that of an action which is the root of its incident. Also mentions any
+/// loss of data in that incident.
 fn describe_diagnosis(facts: &Assessment<'_>, first: &Diagnosis) -> String {
     let latest = facts.incidents.last().filter(|last| facts.leads_with_incidents() && is_caused_by_action(last));
-    let title = latest.map_or(&first.title, |incident| &incident.title);
-    format!("{title}{}", describe_loss(facts, Some(first)))
+    let own = closed_incident_of(facts, first).filter(|own| is_caused_by_action(own) && !facts.has_every_node_left());
+    let loss = describe_loss(facts, first);
+    match (latest, own) {
+        (Some(latest), _) => format!("{}{loss}", latest.title),
+        (None, Some(own)) => format!("{}{loss}. Also found: {}", own.title, first.title),
+        (None, None) => format!("{}{loss}", first.title),
+    }
 }
 
-/// Returns the end of a headline that reports a loss of data which `first` does not, or else an empty string.
-fn describe_loss(facts: &Assessment<'_>, first: Option<&Diagnosis>) -> String {
-    let note = facts.data.and_then(|data| data.loss_note(first));
-    note.map(|note| format!("; {note}")).unwrap_or_default()
+/// Returns the end of a headline if the incident of `first` has lost data, and `first` is not about that loss.
+fn describe_loss(facts: &Assessment<'_>, first: &Diagnosis) -> &'static str {
+    let statements = facts.data.map(|data| data.about(facts.leading_incident(Some(first)))).unwrap_or_default();
+    let Some(loss) = statements.into_iter().find(|statement| statement.is_loss_of_transactions()) else { return "" };
+    let Some(line) = loss.evidence.last() else { return "" };
+
+    let is_cited = first.evidence.iter().any(|cited| cited.input == line.input && cited.line == line.line);
+    // A doubt about the overwritten data of another node would read as a consequence of this fault.
+    let is_elsewhere = !loss.nodes.is_empty() && loss.nodes.iter().all(|node| !first.node.contains(node));
+    let is_unrelated = is_elsewhere && first.source == Source::Check && first.effect.is_some();
+    match loss.answer {
+        _ if is_cited => "",
+        DataAnswer::Lost => "; transactions were lost",
+        _ if is_unrelated => "",
+        _ => "; transactions may be lost",
+    }
 }
 
 /// Says in which state `node` is, and with it the other `absent` members in that state.

@@ -4,16 +4,21 @@
 //! 2. Each fault is written as a diagnosis, and [`incidents`] gives each incident its chain and its root.
 //! 3. [`data`] says whether transactions were lost, and [`service`] whether clients can write.
 //! 4. [`headline`] chooses the first line, and [`leads`] adds observations if a failure has no proven cause.
-//! 5. [`repairs`] hands the faults to the planner, and [`causes`] lists them.
+//! 5. [`planning`] hands the [`repairs`] to the planner, and [`causes`] lists the faults with those that hinder its plan.
+//! 6. [`document`] writes the result.
 //!
 //! Each step returns a value, and changes no result of an earlier one. Nothing here does IO or can fail.
 
 pub(crate) mod causes;
 pub(crate) mod data;
+pub(crate) mod diagnosis;
+pub(crate) mod document;
 mod explanation;
 pub(crate) mod headline;
 pub(crate) mod incidents;
 pub(crate) mod leads;
+mod missing_logs;
+pub(crate) mod planning;
 pub(crate) mod repairs;
 mod service;
 
@@ -30,14 +35,13 @@ use incidents::IncidentHistory;
 use leads::Leads;
 use service::Service;
 
+use crate::answer::diagnosis::{DiagnosisWriter, FaultDetails};
 use crate::diagnose::SettledFaults;
 use crate::diagnose::effect::ClusterEffects;
 use crate::diagnose::verdict::Judgment;
 use crate::group::faults::Fault;
 use crate::inputs::{AnalysisInputs, Detail};
 use crate::situation::Situation;
-use crate::write::coverage;
-use crate::write::diagnosis::{DiagnosisWriter, FaultDetails};
 
 /// What only an analysis of logs has.
 #[derive(Clone, Copy)]
@@ -131,7 +135,7 @@ impl<'a> Answer<'a> {
             Some(logs) => Leads::find(&facts, &headline, model, logs.inputs.nodes, settled.unusual.as_ref()),
             None => Leads::default(),
         };
-        let (service, missing_logs) = (Service::new(model, &state, &limit), coverage::missing_logs(model, &facts));
+        let (service, missing_logs) = (Service::new(model, &state, &limit), missing_logs::missing_logs(model, &facts));
         Self { facts, headline, service, leads, missing_logs }
     }
 

@@ -24,6 +24,7 @@ const MAX_MEMBERS_WITHOUT_RESERVE: usize = 2;
 pub(crate) struct Service {
     pub serves: Answer,
     pub description: Option<String>,
+    pub is_dated: bool,
     pub has_no_reserve: bool,
 }
 
@@ -63,6 +64,7 @@ impl Service {
         let serves = nodes.iter().map(|status| status.serves).fold(unseen, Answer::max);
 
         let is_asked = facts.is_open_failure() || raises_doubt_about_service(facts, serves);
+        let mut is_dated = false;
         let writes = match serves {
             _ if !is_asked || facts.is_cluster_down() => None,
             Answer::No if limit == Answer::No => Some("Clients cannot write, because commits are blocked.".to_owned()),
@@ -70,7 +72,11 @@ impl Service {
                 Some("Clients probably cannot write, because commits were blocked.".to_owned())
             }
             Answer::Unknown if limit == Answer::Unknown => Some("Clients may be blocked or get errors.".to_owned()),
-            _ => Some(describe_writes(model, facts, &nodes, serves)),
+            _ => {
+                let is_one_cluster = serves >= Answer::Probably && describe_split(model, facts, &nodes).is_none();
+                is_dated = is_one_cluster && describe_ends_of_logs(&nodes).is_some();
+                Some(describe_writes(model, facts, &nodes, serves))
+            }
         };
 
         let is_one_cluster_serving = is_asked && serves >= Answer::Probably && !has_split(facts);
@@ -78,7 +84,7 @@ impl Service {
             is_one_cluster_serving && has_no_reserve(model, facts) && !has_one_member_left(model, facts);
 
         let sentences = Vec::from_iter(writes.into_iter().chain(describe_unseen_hosts(model)));
-        Self { serves, description: (!sentences.is_empty()).then(|| sentences.join(" ")), has_no_reserve }
+        Self { serves, description: (!sentences.is_empty()).then(|| sentences.join(" ")), is_dated, has_no_reserve }
     }
 }
 
@@ -146,7 +152,9 @@ fn describe_writes(model: &ClusterModel<'_>, facts: &Assessment<'_>, nodes: &[&N
     out.retain(|node| node.state != OperationalState::Standalone);
 
     let answer = match serves {
-        Answer::Yes | Answer::Probably => describe_serving_nodes(model, facts, nodes),
+        Answer::Yes | Answer::Probably => {
+            describe_split(model, facts, nodes).unwrap_or_else(|| describe_serving_nodes(model, facts, nodes))
+        }
         Answer::Unknown if out.is_empty() && !standalone.is_empty() => {
             "Clients can perhaps write to the cluster.".to_owned()
         }
@@ -193,6 +201,20 @@ fn describe_signs(nodes: &[&NodeStatus]) -> String {
     if clauses.is_empty() { "no known node is in service".to_owned() } else { clauses.join("; ") }
 }
 
+/// Says on which of `nodes` clients can write, if those are not all in one cluster.
+fn describe_split(model: &ClusterModel<'_>, facts: &Assessment<'_>, nodes: &[&NodeStatus]) -> Option<String> {
+    let serving = Vec::from_iter(nodes.iter().copied().filter(|node| node.serves >= Answer::Probably));
+    let can = if serving.iter().all(|node| node.serves == Answer::Yes) { "can" } else { "can probably" };
+
+    let sides = describe_sides(model, &serving);
+    if sides.len() > 1 {
+        let sides = sides.join("; ");
+        return Some(format!("Clients {can} write on separate sides ({sides}), which do not replicate to each other."));
+    }
+    (has_split(facts) && have_different_histories(model, &serving))
+        .then(|| format!("Clients {can} write on {}, which are not all in the same cluster.", join_as_prose(&serving)))
+}
+
 /// Says on which of `nodes` clients can write, and what may stop those writes.
 fn describe_serving_nodes(model: &ClusterModel<'_>, facts: &Assessment<'_>, nodes: &[&NodeStatus]) -> String {
     let select =
@@ -201,15 +223,6 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, facts: &Assessment<'_>, node
     let probable = select(|node| node.serves == Answer::Probably);
     let serving = select(|node| node.serves >= Answer::Probably);
     let can = if probable.is_empty() { "can" } else { "can probably" };
-
-    let sides = describe_sides(model, &serving);
-    if sides.len() > 1 {
-        let sides = sides.join("; ");
-        return format!("Clients {can} write on separate sides ({sides}), which do not replicate to each other.");
-    }
-    if has_split(facts) && have_different_histories(model, &serving) {
-        return format!("Clients {can} write on {}, which are not all in the same cluster.", join_as_prose(&serving));
-    }
 
     let dated = describe_ends_of_logs(nodes);
     let is_dated = dated.is_some();

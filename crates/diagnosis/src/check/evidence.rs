@@ -4,12 +4,11 @@ use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::burst::Hit;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation, ProcessProbe};
-use galera_rca_node::gaps::SERVER_STOPPED;
 use galera_rca_readiness::joining;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_text::node_id::NodeId;
 
-use crate::check::gaps::CollectionGap;
+use crate::check::gaps::{CollectionGap, GapKind};
 use crate::check::live::status_observations;
 use crate::check::node_files::{HostEnv, NodeFiles};
 use crate::check::setting_differences::{self, Difference};
@@ -93,8 +92,7 @@ fn observation_of_gap(gap: &CollectionGap, configurations: &[NodeConfig]) -> Opt
 
     // The listener was seen, whereas a socket unit only suggests that the server is stopped.
     let is_listening = |node: &NodeConfig| node.name == observation.node && joining::is_server_listening(node);
-    let is_inferred = observation.citation.as_ref().is_some_and(|line| line.text.contains(SERVER_STOPPED));
-    if is_inferred && configurations.iter().any(is_listening) {
+    if gap.kind == GapKind::ServerStopped && configurations.iter().any(is_listening) {
         observation.fact = LiveFact::Probe(ProcessProbe::WritesLog);
     }
     Some(observation)

@@ -18,6 +18,9 @@ use crate::write::history::log_position;
 /// The start of the client's message if nothing listens on the socket (`CR_CONNECTION_ERROR`).
 const CONNECTION_ERROR: &str = "ERROR 2002 ";
 
+/// The start of the server's message if it refuses a login.
+const ACCESS_DENIED: &str = "Access denied for user ";
+
 /// The start of the line that says that the client has not finished in time. A host that is lost during a collection leaves
 /// further lines.
 const NO_REPLY_PREFIX: &str = "the server: no response for ";
@@ -26,25 +29,56 @@ const NO_REPLY_PREFIX: &str = "the server: no response for ";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum GapKind {
     PodNotCreated,
-    Unreachable,
+    Unreachable(SshFailure),
     /// Everything could be read, but had no lines of a server.
     NoLogLines,
     NoLog,
+    NoServerProcess,
+    /// Only a socket unit suggests that the server is stopped.
     ServerStopped,
+    /// The server has refused the login. Root was tried too, unless the user lacked the permission for that.
+    LoginRefused {
+        includes_root: bool,
+    },
     NotListening,
     GreetingTimeout,
     NoReply,
     Other,
 }
 
+/// Why a host was not reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum SshFailure {
+    Refused,
+    Silent,
+    /// As after a failed login, which shows that the host runs.
+    Other,
+}
+
+impl SshFailure {
+    fn parse(line: &str) -> Self {
+        if line.contains("Connection refused") {
+            Self::Refused
+        } else if ["no response for", "timed out", "No route to host"].iter().any(|words| line.contains(words)) {
+            Self::Silent
+        } else {
+            Self::Other
+        }
+    }
+}
+
 impl GapKind {
     fn parse(line: &str) -> Self {
         match (line.strip_prefix(NO_LOG_PREFIX), line.strip_prefix(NO_STATUS_PREFIX)) {
             _ if line.ends_with(POD_NOT_CREATED) => Self::PodNotCreated,
-            _ if line.starts_with(UNREACHABLE_PREFIX) => Self::Unreachable,
+            _ if line.starts_with(UNREACHABLE_PREFIX) => Self::Unreachable(SshFailure::parse(line)),
             (Some(reason), _) if reason.starts_with(NO_LOG_LINES) => Self::NoLogLines,
             (Some(_), _) => Self::NoLog,
-            _ if line.contains(NO_SERVER_PROCESS) || line.contains(SERVER_STOPPED) => Self::ServerStopped,
+            _ if line.contains(SERVER_STOPPED) => Self::ServerStopped,
+            _ if line.contains(NO_SERVER_PROCESS) => Self::NoServerProcess,
+            (_, Some(error)) if error.contains(ACCESS_DENIED) => {
+                Self::LoginRefused { includes_root: !error.contains(MISSING_PERMISSION) }
+            }
             (_, Some(error)) if error.starts_with(CONNECTION_ERROR) => Self::NotListening,
             (_, Some(error)) if error.contains(GREETING_TIMEOUT) => Self::GreetingTimeout,
             _ if line.starts_with(NO_REPLY_PREFIX) => Self::NoReply,
@@ -113,24 +147,24 @@ impl CollectionGap {
 
     /// Returns whether the server was not queried because it is not running.
     pub fn is_server_stopped(&self) -> bool {
-        self.kind == GapKind::ServerStopped
+        matches!(self.kind, GapKind::NoServerProcess | GapKind::ServerStopped)
     }
 
     /// Returns the server's message if it has refused the login, in the words that it also writes to its log.
     pub fn refused_login(&self) -> Option<&str> {
-        let start = self.text.find("Access denied for user ").filter(|_| self.text.starts_with(NO_STATUS_PREFIX))?;
+        let start = self.text.find(ACCESS_DENIED).filter(|_| matches!(self.kind, GapKind::LoginRefused { .. }))?;
         self.text[start..].split(';').next()
     }
 
     /// Returns whether the server has refused every login, including that of root through the socket.
     pub fn has_refused_root(&self) -> bool {
-        self.refused_login().is_some() && !self.text.contains(MISSING_PERMISSION)
+        self.kind == GapKind::LoginRefused { includes_root: true }
     }
 
     /// Returns the observation that the node's server is not running, listening or answering, if that is why it was not queried.
     pub fn observation(&self) -> Option<LiveObservation> {
         let fact = match self.kind {
-            GapKind::ServerStopped => LiveFact::NotRunning,
+            GapKind::NoServerProcess | GapKind::ServerStopped => LiveFact::NotRunning,
             GapKind::NotListening => LiveFact::NotListening,
             GapKind::GreetingTimeout => LiveFact::NotAnswering,
             GapKind::NoReply => LiveFact::NoReply,
@@ -140,24 +174,18 @@ impl CollectionGap {
         Some(LiveObservation { node: self.node.clone(), fact, citation: Some(citation) })
     }
 
-    /// Returns the host if its SSH port was silent or refused the connection. A failed login shows that the host runs.
+    /// Returns the host if its SSH port was silent or refused the connection.
     pub(super) fn unreached_host(&self) -> Option<UnreachedHost> {
-        let is_refused = self.text.contains("Connection refused");
-        let is_silent =
-            ["no response for", "timed out", "No route to host"].iter().any(|words| self.text.contains(words));
+        let GapKind::Unreachable(failure @ (SshFailure::Refused | SshFailure::Silent)) = self.kind else { return None };
         let line = CitedFileLine { input: self.input.clone(), line: self.line, text: self.text.clone() };
-        (self.kind == GapKind::Unreachable && (is_refused || is_silent)).then(|| UnreachedHost {
-            name: self.node.clone(),
-            is_refused,
-            line,
-        })
+        Some(UnreachedHost { name: self.node.clone(), is_refused: failure == SshFailure::Refused, line })
     }
 
     /// Returns a finding if the node was unreachable or its log is missing. Other gaps return `None` and are reported
     /// only as missing evidence.
     pub fn finding(&self) -> Option<CheckFinding> {
         let check_id = match self.kind {
-            GapKind::PodNotCreated | GapKind::Unreachable => "node-not-reached",
+            GapKind::PodNotCreated | GapKind::Unreachable(_) => "node-not-reached",
             GapKind::NoLogLines => "log-not-found",
             GapKind::NoLog => "log-not-collected",
             _ => return None,

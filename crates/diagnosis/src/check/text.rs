@@ -10,9 +10,10 @@ use galera_rca_rules::tables::{ConfigCheck, StartupOutcome, config_check};
 use galera_rca_rules::tag::Tag;
 
 use super::CheckFinding;
+use crate::description::{Description, MAX_EVIDENCE_LINES};
 use crate::finding::{Finding, FindingText, ObservedFault, Scope};
 use crate::write::commands::checks::{CommandTarget, Placeholders, TargetNode};
-use crate::write::description::{Description, MAX_EVIDENCE_LINES, Template};
+use crate::write::template::Template;
 use galera_rca_readiness::CitedFileLine;
 use galera_rca_readiness::finding::fix_text;
 use galera_rca_text::node_id::NodeId;

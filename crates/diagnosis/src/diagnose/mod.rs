@@ -7,13 +7,15 @@
 //! 4. [`selection`] applies the user's options, and [`verdict`] judges what remains.
 //! 5. [`rank`] orders the faults, and [`doubt`] lowers the confidence in those beside an error that no rule knows.
 //!
-//! [`crate::answer`] continues from there. Nothing here does IO or can fail.
+//! `answer` continues from there. Nothing here does IO or can fail.
 
 pub(crate) mod changes;
 mod conditions;
 pub(crate) mod doubt;
 pub(crate) mod effect;
+pub(crate) mod incidents;
 pub(crate) mod kind;
+mod outage;
 mod rank;
 mod selection;
 pub(crate) mod since;
@@ -28,7 +30,7 @@ use galera_rca_rules::table::RuleTable;
 use selection::Selection;
 use verdict::Judgment;
 
-use crate::answer::incidents::ListedIncident;
+use self::incidents::ListedIncident;
 use crate::finding::Finding;
 use crate::group::faults::{self, Fault};
 use crate::inputs::{AnalysisOptions, Detail};

@@ -13,7 +13,8 @@ use galera_rca_rules::tables::{StartupOutcome, config_check};
 use galera_rca_rules::tag::Tag;
 
 use super::effect::ClusterEffects;
-use super::kind::{FaultKind, has_killed_all_reporters};
+use super::kind::has_killed_all_reporters;
+use super::outage::{Failures, StatesAndCauses};
 use crate::finding::Finding;
 use crate::group::faults::Fault;
 
@@ -80,57 +81,6 @@ enum RoleOrder {
     Check,
     /// The model shows an effect, but no cause.
     Effect,
-}
-
-/// The part of an open failure in an outage that has both a resulting state and a fault behind it.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum OutagePart {
-    /// It says why a member is out of service.
-    Fault,
-    /// It says what the absence of members does to the others, as a lost quorum or a lone arbitrator does.
-    State,
-}
-
-impl OutagePart {
-    /// Returns the part that a fault can have. `down_since` is the start of the open outage of the whole cluster.
-    fn of(fault: &Fault<'_>, down_since: Option<NaiveDateTime>) -> Option<Self> {
-        let root = &fault.root;
-        if !matches!(fault.effect, Some(Effect::MemberOut | Effect::ClusterDown)) || fault.is_refuted() {
-            return None;
-        }
-
-        let kind = fault.kind;
-        if kind == FaultKind::State && (root.source != Source::Model || fault.effect == Some(Effect::ClusterDown)) {
-            return Some(Self::State);
-        }
-
-        let names_fault = matches!(kind, FaultKind::Cause | FaultKind::Death);
-        let is_secondary = root.observed.follows_error || fault.is_consequence || root.source == Source::Compare;
-        let is_in_force = !fault.is_corrected && !root.scope.is_on_stopped_nodes;
-        // The cluster has kept serving without this member, so something else has ended its service.
-        let was_survived =
-            root.observed.latest.zip(down_since).is_some_and(|((_, end), down)| down - end > INCIDENT_GAP);
-        (names_fault && is_in_force && !is_secondary && !was_survived).then_some(Self::Fault)
-    }
-
-    /// Returns the part of each fault. All are `None` unless there is both a state and a fault behind it.
-    fn of_all(faults: &[Fault<'_>], cluster: &ClusterEffects<'_>) -> Vec<Option<Self>> {
-        let down_since = cluster.last_of_down_cluster.and_then(|last| last.open_outage()?.start.at);
-        let mut parts = Vec::from_iter(faults.iter().map(|fault| Self::of(fault, down_since)));
-        let with_part =
-            |part| faults.iter().zip(&parts).filter(move |(_, own)| **own == Some(part)).map(|(fault, _)| &fault.root);
-
-        // A later fault prolongs the wait of a running member, but cannot have produced the outage itself.
-        let is_much_later = |fault: &Finding<'_>| {
-            fault.observed.began.zip(down_since).is_some_and(|(began, down)| began - down > INCIDENT_GAP)
-        };
-        let has_wait = with_part(Self::State).any(|state| state.source != Source::Model);
-        let has_fault = with_part(Self::Fault).any(|fault| has_wait || !is_much_later(fault));
-        if !has_fault || with_part(Self::State).next().is_none() {
-            parts.fill(None);
-        }
-        parts
-    }
 }
 
 /// Returns the severity with which `galera-rca check` reports a finding, whatever the analysis has made of it.
@@ -220,8 +170,7 @@ struct RankContext<'f, 'a> {
     faults: &'f [Fault<'a>],
     /// The effect by which each fault ranks.
     effects: Vec<Option<Effect>>,
-    /// The result of [`OutagePart::of_all`].
-    parts: Vec<Option<OutagePart>>,
+    outage: StatesAndCauses,
     /// The start of each incident, and the indexes of its faults.
     by_incident: BTreeMap<Option<IncidentId>, (Option<NaiveDateTime>, Vec<usize>)>,
     /// The sorted, distinct starts of the incidents that have a fault of each urgency and effect.
@@ -245,8 +194,8 @@ impl<'f, 'a> RankContext<'f, 'a> {
             effects.push(ranked_effect(fault, related.iter().map(|index| &faults[*index])));
         }
 
-        let parts = OutagePart::of_all(faults, cluster);
-        raise_effects_to_state(&mut effects, &parts);
+        let outage = Failures::partition(faults).0.states_and_causes(cluster);
+        raise_effects_to_state(&mut effects, &outage);
 
         let mut incident_starts = BTreeMap::<_, Vec<_>>::new();
         let mut last_failure = None;
@@ -262,7 +211,7 @@ impl<'f, 'a> RankContext<'f, 'a> {
             starts.dedup();
         }
 
-        Self { faults, effects, parts, by_incident, incident_starts, last_failure }
+        Self { faults, effects, outage, by_incident, incident_starts, last_failure }
     }
 
     /// Returns the urgency by which a finding ranks.
@@ -296,7 +245,7 @@ impl<'f, 'a> RankContext<'f, 'a> {
                 && Urgency::of(root) == urgency
                 && let Some((began, _)) = root.observed.latest
             {
-                competitors.push(Competitor { root, began, part: self.parts[index] });
+                competitors.push(Competitor { root, began, is_behind_state: self.outage.causes.contains(&index) });
             }
         }
         competitors
@@ -308,28 +257,17 @@ struct Competitor<'f, 'a> {
     root: &'f Finding<'a>,
     /// The start of its most recent occurrence.
     began: NaiveDateTime,
-    part: Option<OutagePart>,
+    is_behind_state: bool,
 }
 
 /// Gives the faults behind a resulting state the effect of that state, if it is worse than all of theirs. If each fault
 /// has only taken a member out of service, they have that effect together.
-fn raise_effects_to_state(effects: &mut [Option<Effect>], parts: &[Option<OutagePart>]) {
-    let of_faults = worst_effect_of(OutagePart::Fault, effects, parts);
-    let of_states = worst_effect_of(OutagePart::State, effects, parts);
-    if of_faults >= of_states {
-        return;
+fn raise_effects_to_state(effects: &mut [Option<Effect>], outage: &StatesAndCauses) {
+    let [of_causes, of_states] =
+        [&outage.causes, &outage.states].map(|indexes| indexes.iter().filter_map(|index| effects[*index]).max());
+    for index in outage.causes.iter().filter(|_| of_causes < of_states) {
+        effects[*index] = of_states;
     }
-
-    for (effect, part) in effects.iter_mut().zip(parts) {
-        if *part == Some(OutagePart::Fault) {
-            *effect = of_states;
-        }
-    }
-}
-
-/// Returns the worst effect among the faults that have the `wanted` part.
-fn worst_effect_of(wanted: OutagePart, effects: &[Option<Effect>], parts: &[Option<OutagePart>]) -> Option<Effect> {
-    parts.iter().zip(effects).filter(|(part, _)| **part == Some(wanted)).filter_map(|(_, effect)| *effect).max()
 }
 
 /// Returns the faults in rank order, and a sentence for each that says why it has its rank.
@@ -395,7 +333,7 @@ fn first_sign_of(finding: &Finding<'_>) -> Option<NaiveDateTime> {
 
 /// Returns the key of the fault at `index` in `context`.
 fn rank_key(index: usize, context: &RankContext<'_, '_>) -> RankKey {
-    let (fault, effect, part) = (&context.faults[index], context.effects[index], context.parts[index]);
+    let (fault, effect, outage) = (&context.faults[index], context.effects[index], &context.outage);
     let root = &fault.root;
     let urgency = context.ranked_urgency(root);
     let competitors = context.competitors(root, urgency, effect);
@@ -408,8 +346,12 @@ fn rank_key(index: usize, context: &RankContext<'_, '_>) -> RankKey {
         urgency,
         effect: Reverse(effect),
         newer_incidents: context.count_newer_incidents(root, urgency, effect),
-        is_superseded: is_superseded(root, part, &competitors),
-        role: role_order(fault, part),
+        is_superseded: is_superseded(root, outage.causes.contains(&index), &competitors),
+        role: match role_order(fault) {
+            role if outage.causes.contains(&index) => role.min(RoleOrder::FaultBehindState),
+            role if outage.states.contains(&index) => role.max(RoleOrder::ResultingState),
+            role => role,
+        },
         is_corrected: fault.is_corrected,
         is_on_stopped_nodes: root.scope.is_on_stopped_nodes && effect == Some(Effect::MemberOut),
         follows_first_cause: follows_first_cause(root, &competitors),
@@ -424,7 +366,7 @@ fn rank_key(index: usize, context: &RankContext<'_, '_>) -> RankKey {
 }
 
 /// Returns whether a finding is open, and one of its competitors began long after its last line or ended its servers.
-fn is_superseded(finding: &Finding<'_>, part: Option<OutagePart>, competitors: &[Competitor<'_, '_>]) -> bool {
+fn is_superseded(finding: &Finding<'_>, is_behind_state: bool, competitors: &[Competitor<'_, '_>]) -> bool {
     if !finding.is_open() {
         return false;
     }
@@ -432,7 +374,7 @@ fn is_superseded(finding: &Finding<'_>, part: Option<OutagePart>, competitors: &
 
     competitors.iter().any(|other| {
         // However long after a fault somebody starts a server, its wait and its symptoms are no new fault.
-        let is_much_later = other.began - end > INCIDENT_GAP && (part != Some(OutagePart::Fault) || other.part == part);
+        let is_much_later = other.began - end > INCIDENT_GAP && (!is_behind_state || other.is_behind_state);
         is_much_later || has_killed_all_reporters(other.root, finding)
     })
 }
@@ -463,20 +405,14 @@ fn follows_first_cause(finding: &Finding<'_>, competitors: &[Competitor<'_, '_>]
     first_other_cause.is_some_and(|other| first_sign - other > CLOCK_SKEW)
 }
 
-/// Returns how close a fault is to the root cause, given its `part` in the outage.
-fn role_order(fault: &Fault<'_>, part: Option<OutagePart>) -> RoleOrder {
+/// Returns how close a fault is to the root cause.
+fn role_order(fault: &Fault<'_>) -> RoleOrder {
     let root = &fault.root;
-    let role = match root.role {
+    match root.role {
         _ if root.source == Source::Model => RoleOrder::Effect,
         Some(_) if root.observed.follows_error || fault.is_consequence => RoleOrder::FollowsError,
         Some(Role::Cause) => RoleOrder::Cause,
         Some(_) => RoleOrder::Symptom,
         None => RoleOrder::Check,
-    };
-
-    match part {
-        Some(OutagePart::Fault) => role.min(RoleOrder::FaultBehindState),
-        Some(OutagePart::State) => role.max(RoleOrder::ResultingState),
-        None => role,
     }
 }

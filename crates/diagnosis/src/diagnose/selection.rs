@@ -8,8 +8,8 @@ use galera_rca_model::thresholds::INCIDENT_GAP;
 use galera_rca_rules::schema::Severity;
 
 use super::effect::ClusterEffects;
+use super::incidents::{self, ListedIncident};
 use super::since;
-use crate::answer::incidents::{self, ListedIncident};
 use crate::group::faults::Fault;
 use crate::inputs::AnalysisOptions;
 use crate::situation::Situation;

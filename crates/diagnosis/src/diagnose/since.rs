@@ -6,17 +6,14 @@
 use std::collections::BTreeSet;
 
 use chrono::NaiveDateTime;
-use galera_rca_document::data::{DataAnswer, DataStatement};
-use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Source, Verdict};
+use galera_rca_document::Source;
 use galera_rca_model::thresholds::INCIDENT_GAP;
 use galera_rca_rules::schema::{ResolvedBy, Severity};
 
 use super::effect::ClusterEffects;
-use crate::answer::incidents::{IncidentHistory, ListedIncident};
+use super::incidents::ListedIncident;
 use crate::finding::Finding;
 use crate::group::faults::Fault;
-use crate::inputs::ReadSummary;
 use crate::situation::Situation;
 use crate::write::summary::collect_unexplained;
 
@@ -81,23 +78,4 @@ fn is_lasting(finding: &Finding<'_>) -> bool {
     scope.is_standing
         || !scope.nodes_out.is_empty()
         || matches!(scope.resolved_by, Some(ResolvedBy::Restart | ResolvedBy::Replication))
-}
-
-/// Removes the history that precedes both the time range and the listed incidents. The losses of data in that period are
-/// removed too, unless a failure is open.
-pub(crate) fn hide_history(history: &mut IncidentHistory, verdict: Verdict, read: ReadSummary) {
-    let Some(since) = read.since.map(ReportTimestamp::from) else { return };
-    let start = history.incidents.iter().filter_map(|incident| incident.from).fold(since, Ord::min);
-    history.cluster.restrict(Some(start), None);
-
-    let Some(report) = history.data.as_mut().filter(|_| verdict != Verdict::Failure) else { return };
-    let is_earlier_loss = |statement: &DataStatement| {
-        matches!(statement.answer, DataAnswer::Lost | DataAnswer::MayBeLost)
-            && statement.evidence.last().and_then(|line| line.at).is_some_and(|at| at < start)
-    };
-    report.statements.retain(|statement| !is_earlier_loss(statement));
-    match report.statements.iter().map(|statement| statement.answer).min() {
-        Some(answer) => report.answer = answer,
-        None => history.data = None,
-    }
 }

@@ -15,6 +15,7 @@ use galera_rca_plan::describe_progress;
 use galera_rca_rules::schema::{Role, Severity};
 
 use super::effect::ClusterEffects;
+use super::outage::Failures;
 use crate::check::CheckFinding;
 use crate::group::faults::Fault;
 use crate::situation::Situation;
@@ -43,13 +44,10 @@ struct FailingMember<'a> {
 /// Returns a fault for an outage of the whole cluster, and for each group of failing members in the same state, unless
 /// one of `faults` explains it. `situation` supplies the states of the nodes.
 pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], situation: &Situation) -> Vec<Fault<'a>> {
-    // The catalogs are those of members, and say nothing about an outage.
-    let with_effect = faults.iter().filter(|fault| fault.effect.is_some() && fault.root.source != Source::Compare);
-    let (refuted, failures): (Vec<_>, Vec<_>) = with_effect.partition(|fault| fault.is_refuted());
+    let (failures, refuted) = Failures::partition(faults);
     let members = failing_members(&refuted, effects, situation);
 
-    let is_outage_explained = failures.iter().any(|fault| fault.effect >= Some(Effect::ClusterDown));
-    let is_cluster_reported = effects.last_of_down_cluster.is_some() && !is_outage_explained;
+    let is_cluster_reported = effects.last_of_down_cluster.is_some() && !failures.reach(Effect::ClusterDown);
 
     let mut result = Vec::new();
     if is_cluster_reported {
@@ -68,14 +66,14 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], sit
 
 /// Returns the members whose absence is a failure, and those that one of the `refuted` faults has kept out.
 fn failing_members<'a>(
-    refuted: &[&Fault<'_>],
+    refuted: &Failures<'_, '_>,
     effects: &'a ClusterEffects<'a>,
     situation: &'a Situation,
 ) -> Vec<FailingMember<'a>> {
     let mut members = Vec::new();
     for status in &situation.now {
         // Only a return to service ends an outage, whatever has become of its cause.
-        let has_refuted_cause = refuted.iter().any(|fault| fault.root.scope.nodes_out.contains(&status.node));
+        let has_refuted_cause = refuted.keep_out(&status.node);
         let nodes = if has_refuted_cause { &effects.nodes } else { &effects.failing };
         members.extend(nodes.get(&status.node).map(|node| FailingMember { node, status }));
     }
@@ -91,12 +89,11 @@ fn status_of<'d>(situation: &'d Situation, node: &NodeId) -> Option<&'d NodeStat
 /// blames the node, or else only the outage.
 fn cluster_outage_fault<'a>(
     members: &[FailingMember<'_>],
-    failures: &[&Fault<'_>],
+    failures: &Failures<'_, '_>,
     effects: &ClusterEffects<'a>,
 ) -> Option<Fault<'a>> {
-    let is_blamed = |id: &NodeId| failures.iter().any(|fault| fault.root.nodes().any(|node| node == id));
     let mut dead = members.to_vec();
-    dead.retain(|member| has_died_unnoticed(member.node) && !is_blamed(&member.status.node));
+    dead.retain(|member| has_died_unnoticed(member.node) && !failures.are_on(&member.status.node));
 
     let check =
         if dead.is_empty() { describe_cluster_outage(members, effects) } else { describe_deaths(&dead, effects.model) };
@@ -105,7 +102,7 @@ fn cluster_outage_fault<'a>(
 
 /// Returns a fault for each node that is out of service and whose data has been replaced by older data.
 fn replaced_data_faults<'a>(
-    failures: &[&Fault<'_>],
+    failures: &Failures<'_, '_>,
     effects: &ClusterEffects<'a>,
     situation: &Situation,
 ) -> Vec<Fault<'a>> {
@@ -136,14 +133,14 @@ fn masked_unit_fault<'a>(member: FailingMember<'_>, effects: &ClusterEffects<'a>
 
 /// Returns a fault for each joiner that repeats its state transfer, unless one of `failures` keeps it out.
 fn retried_transfer_faults<'a>(
-    failures: &[&Fault<'_>],
+    failures: &Failures<'_, '_>,
     effects: &ClusterEffects<'a>,
     situation: &Situation,
 ) -> Vec<Fault<'a>> {
     let mut faults = Vec::new();
     for retry in effects.model.retried_transfers() {
         let Some(status) = status_of(situation, &retry.joiner.id()) else { continue };
-        if failures.iter().any(|fault| fault.root.scope.nodes_out.contains(&status.node)) {
+        if failures.keep_out(&status.node) {
             continue;
         }
 
@@ -156,11 +153,11 @@ fn retried_transfer_faults<'a>(
 
 /// Returns a fault for the members whose rows may differ, unless one of `failures` already puts data at risk.
 fn differing_data_fault<'a>(
-    failures: &[&Fault<'_>],
+    failures: &Failures<'_, '_>,
     effects: &ClusterEffects<'a>,
     situation: &Situation,
 ) -> Option<Fault<'a>> {
-    if failures.iter().any(|fault| fault.effect == Some(Effect::DataAtRisk)) {
+    if failures.reach(Effect::DataAtRisk) {
         return None;
     }
 
@@ -172,13 +169,13 @@ fn differing_data_fault<'a>(
 /// Groups the members by their state, without those that a masked unit or one of `failures` explains.
 fn group_unexplained_members<'m>(
     members: &[FailingMember<'m>],
-    failures: &[&Fault<'_>],
+    failures: &Failures<'_, '_>,
     effects: &ClusterEffects<'_>,
 ) -> Vec<Vec<FailingMember<'m>>> {
     let mut groups: Vec<Vec<FailingMember<'m>>> = Vec::new();
     for &member in members {
         let is_masked = member.node.live.unit.is_some_and(|(unit, _)| unit.is_masked);
-        if is_masked || failures.iter().any(|fault| explains(fault, member, effects)) {
+        if is_masked || failures.account_for(member.node, member.status.state, effects) {
             continue;
         }
 
@@ -193,7 +190,7 @@ fn group_unexplained_members<'m>(
 /// Returns a fault for each group of members that are out of service without a known cause.
 fn member_outage_faults<'a>(
     groups: &[Vec<FailingMember<'_>>],
-    refuted: &[&Fault<'_>],
+    refuted: &Failures<'_, '_>,
     effects: &ClusterEffects<'a>,
     situation: &Situation,
 ) -> Vec<Fault<'a>> {
@@ -202,7 +199,7 @@ fn member_outage_faults<'a>(
     let mut faults = Vec::new();
     for group in groups {
         let has_refuted_cause =
-            group.iter().any(|member| refuted.iter().any(|fault| explains(fault, *member, effects)));
+            group.iter().any(|member| refuted.account_for(member.node, member.status.state, effects));
         // To a node that was cut off, its peers are unreachable. That is no second failure.
         if has_refuted_cause && is_any_own_log && group.iter().all(|member| is_only_unreachable(member.node)) {
             continue;
@@ -370,16 +367,6 @@ fn describe_deaths(dead: &[FailingMember<'_>], model: &ClusterModel<'_>) -> Chec
     finding_for("member-died-unnoticed", dead, model)
         .with_text("node", list_names(dead))
         .with_text("circumstances", sentences.join(" "))
-}
-
-/// Returns whether a failure accounts for the absence of a member.
-fn explains(failure: &Fault<'_>, member: FailingMember<'_>, effects: &ClusterEffects<'_>) -> bool {
-    let scope = &failure.root.scope;
-    let is_same_incident = scope.incident.is_some() && scope.incident == incident_of(member, effects);
-    scope.nodes_out.contains(&member.status.node)
-        || failure.root.nodes().any(|node| *node == member.status.node)
-        || (is_same_incident && !scope.nodes_out.is_empty() && !member.node.live.is_not_running())
-        || (effects.is_bootstrap_loop(&failure.root) && member.status.state == OperationalState::Stopped)
 }
 
 fn incident_of(member: FailingMember<'_>, effects: &ClusterEffects<'_>) -> Option<IncidentId> {

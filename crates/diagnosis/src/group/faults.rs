@@ -643,8 +643,9 @@ fn shows_in_catalogs(failure: &Finding<'_>, found: &Finding<'_>) -> bool {
     if found.has_tag(Tag::Inconsistency) {
         return failure.scope.difference.is_some();
     }
-    let is_about_replica = found.rule.starts_with("compare-replica-");
-    is_about_replica && failure.scope.resolved_by == Some(ResolvedBy::Replication) && found.nodes().eq(failure.nodes())
+    found.has_tag(Tag::ReplicaChannel)
+        && failure.scope.resolved_by == Some(ResolvedBy::Replication)
+        && found.nodes().eq(failure.nodes())
 }
 
 /// Gives each fault an id that is derived from its cluster, rule, node and onset time.

@@ -29,6 +29,7 @@ use galera_rca_rules::table::{CompiledRule, MatchId, RuleTable};
 use galera_rca_rules::tag::Tag;
 
 use super::simultaneous::{self, LastOccurrence, NodeFinding};
+use crate::description::MAX_EVIDENCE_LINES;
 use crate::finding::{Finding, ObservedFault, Resolved, Scope};
 use crate::matching::blame::BlamedNode;
 use crate::matching::causality::Causality;
@@ -37,7 +38,6 @@ use crate::matching::resolution::{self, FaultScope};
 use crate::matching::rule_match::{RuleMatch, RuleMatchId};
 use crate::matching::series::Series;
 use crate::write::commands::checks::Placeholders;
-use crate::write::description::MAX_EVIDENCE_LINES;
 use crate::write::highlight;
 use crate::write::history::log_position;
 use crate::write::missing;

@@ -16,14 +16,15 @@ use galera_rca_model::thresholds::{EvsTimeouts, SAME_EVENT_WINDOW};
 use galera_rca_rules::duration::format_seconds;
 use galera_rca_rules::schema::{Blame, CaptureType, Maturity, MultiNodeTexts, RemedyKind, Risk, Rule, Severity};
 
+use crate::description::{Description, MAX_EVIDENCE_LINES};
 use crate::finding::{Finding, FindingText, ObservedFault, RuleConditions, Scope};
 use crate::matching::rule_match::RuleMatch;
 use crate::matching::series::Series;
 use crate::write::commands::checks::{Placeholders, build_alternative, build_checks};
 use crate::write::commands::remedy::for_several_nodes;
 use crate::write::crash;
-use crate::write::description::{Description, MAX_EVIDENCE_LINES, Template};
 use crate::write::quorum::{QuorumAnswers, RuleLines};
+use crate::write::template::Template;
 use crate::write::title::DiagnosisNodes;
 use crate::write::values::MatchPlaceholders;
 use galera_rca_text::fill;

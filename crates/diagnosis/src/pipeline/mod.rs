@@ -2,6 +2,7 @@
 //! `ARCHITECTURE.md`. The other functions run the same stages on less evidence. Nothing here does IO or can fail.
 
 mod comparison;
+mod situation;
 #[cfg(test)]
 mod tests;
 
@@ -16,6 +17,9 @@ use galera_rca_readiness::Readiness;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_text::node_id::NodeId;
 
+use crate::answer::document;
+pub use crate::answer::planning::PlanInputs;
+use crate::answer::planning::Recovery;
 use crate::answer::{Answer, LogAnalysis};
 use crate::check::node_files::{HostEnv, NodeFiles, UnknownHost};
 use crate::check::{NodeChecks, NodeEvidence};
@@ -24,11 +28,8 @@ use crate::diagnose::settle;
 use crate::finding::Finding;
 use crate::inputs::{AnalysisInputs, AnalysisOptions};
 use crate::matching::causality::Causality;
-pub use crate::planning::PlanInputs;
-use crate::planning::Recovery;
 use crate::restart::{self, Objection};
 use crate::situation::Situation;
-use crate::write::document;
 use crate::{group, matching};
 
 /// Analyzes the logs of `model`, which stages 1 to 5 have built, together with `inputs`. Stage 10 renders the result.

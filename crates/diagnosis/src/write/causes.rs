@@ -1,4 +1,4 @@
-//! Writes the entries of CAUSE, which [`crate::answer::causes`] has chosen as the typed values of this module.
+//! Writes the entries of CAUSE, which `answer::causes` has chosen as the typed values of this module.
 
 use galera_rca_document::cause::Cause;
 use galera_rca_document::history::QuorumLoss;
@@ -6,7 +6,7 @@ use galera_rca_document::incident::{Incident, KeyEvent};
 use galera_rca_document::node_id::NodeId;
 use galera_rca_text::prose::{capitalized, format_name_list};
 
-use super::description::CauseText;
+use crate::description::CauseText;
 
 /// A [`Cause`] whose text is not yet written.
 #[derive(Default)]

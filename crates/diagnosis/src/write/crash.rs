@@ -21,7 +21,7 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::{printable, sanitize};
 use galera_rca_text::prose::format_name_list;
 
-use crate::write::description::Description;
+use crate::description::Description;
 use crate::write::history::log_position;
 use crate::write::quorum::RuleLines;
 

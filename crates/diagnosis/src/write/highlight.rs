@@ -16,7 +16,7 @@ pub(crate) fn event_reason(hit: &Hit, text: &str) -> String {
 }
 
 /// Stores in each decisive line of `evidence` the text that a literal or regex of the rule with this id matched.
-pub(super) fn highlight_matches(table: &RuleTable, id: &str, evidence: &mut [Evidence]) {
+pub(crate) fn highlight_matches(table: &RuleTable, id: &str, evidence: &mut [Evidence]) {
     let Some(rule) = table.rule_by_id(id) else { return };
     // Iterate in reverse, so that the rule's first pattern overwrites the later ones.
     for signal in table.signatures_of(rule).rev() {

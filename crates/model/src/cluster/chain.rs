@@ -711,9 +711,22 @@ fn nodes_ahead_of<'a>(history: &'a DataHistory, point: &BootstrapPoint) -> Vec<&
     let overwritten = history.losses.iter().filter(|loss| began_here(&loss.divergence));
 
     let mut names = Vec::from_iter(ahead.map(|node| &*node.name).chain(overwritten.map(|loss| &*loss.node)));
+    names.extend(restart_from_newer_data(history, point).iter().flat_map(|later| &later.founders).map(String::as_str));
     names.sort_unstable();
     names.dedup();
     names
+}
+
+/// Returns the bootstrap that has given up the component of `point` and its writes, for data that it had passed over.
+fn restart_from_newer_data<'a>(history: &'a DataHistory, point: &BootstrapPoint) -> Option<&'a BootstrapPoint> {
+    let is_own = |divergence: &Divergence| {
+        divergence.point.as_ref() == Some(point) && divergence.reason == Reason::OtherComponent
+    };
+    history.losses.iter().find(|loss| is_own(&loss.divergence))?;
+
+    let next = history.formations.iter().skip_while(|other| *other != point).nth(1)?;
+    let is_other_node = next.founders.iter().all(|founder| !point.founders.contains(founder));
+    (next.formation == Formation::Bootstrap && is_other_node && next.seqno > point.seqno).then_some(next)
 }
 
 /// Returns whether a divergence consists of proven or likely writes that the bootstrap at `point` left out.

@@ -32,8 +32,11 @@ const OWN_PROGRAMS: &str = "cat crm_mon crm_node date df docker du find findmnt 
     sha256sum ss stat tail timeout ufw wc";
 
 /// The programs that only read, with which people look at a fault.
-const READING_PROGRAMS: &str =
-    "cat df dmesg du find galera-rca grep head journalctl less ls lsof more ps ss stat tail top true";
+const READING_PROGRAMS: &str = "cat cmp date df diff dmesg du find findmnt galera-rca getent grep head id journalctl less ls \
+    lsattr lsof more my_print_defaults namei pgrep ps sha256sum ss stat tail test top true wc which";
+
+/// The beginnings of the names of the units that the timers of a distribution start, and that leave the server alone.
+const HOUSEKEEPING_UNITS: &str = "dpkg-db-backup e2scrub exim4 man-db motd-news packagekit plocate polkit sysstat";
 
 /// The programs of every system that change something. Their names need no redaction.
 const COMMON_PROGRAMS: &str = "bash chmod chown cp galera_new_cluster galera_recovery ip iptables kill killall ln mariadb \
@@ -101,6 +104,15 @@ pub struct HostOperation {
 }
 
 impl HostOperation {
+    /// Returns whether it is a command or a service that is known to have no effect on a server.
+    pub fn is_harmless(&self) -> bool {
+        match self.kind {
+            OperationKind::Command => is_listed(READING_PROGRAMS, &self.object),
+            OperationKind::Service => has_listed_prefix(HOUSEKEEPING_UNITS, &self.object),
+            _ => false,
+        }
+    }
+
     /// Returns whether the object is a program or a unit that installs packages.
     pub fn is_by_package_manager(&self) -> bool {
         is_listed(PACKAGE_MANAGERS, &self.object)

@@ -42,12 +42,12 @@ pub struct BootstrapAdvice {
 }
 
 impl BootstrapAdvice {
-    /// Formats the advice and its first reason for a report.
-    pub fn summary(&self) -> String {
+    /// Returns the advice with its first reason, and the sentence that says where to find more.
+    pub fn sentences(&self) -> (String, &'static str) {
         let reason = self.reasons.first().map_or("", String::as_str);
         match &self.node {
-            Some(node) => format!("Bootstrap {node}: {reason}. The runbook has the steps."),
-            None => format!("Do not bootstrap yet: {reason}. The `bootstrap` command lists what is missing."),
+            Some(node) => (format!("Bootstrap {node}: {reason}."), "The runbook has the steps."),
+            None => (format!("Do not bootstrap yet: {reason}."), "The `bootstrap` command lists what is missing."),
         }
     }
 }

@@ -40,6 +40,7 @@ impl Step {
             stopped_peers: None,
             warning: String::new(),
             needs_open_volume: false,
+            stops_member: false,
             restores_link: false,
             runs_recovery: action == Action::RecoverPosition,
             removes_bootstrap_setting: false,

@@ -77,6 +77,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn stop(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
         let shell = self.shell(&node.id);
         let step = Step::new(stage, Action::Stop, format!("Stop the server{reason}.")).on_node(role_of(node), node);
+        let step = Step { stops_member: node.condition.is_member(), ..step };
         let step = step.performing(&shell, Operation::Stop, Risk::Restart).asking(&shell, Question::IsStopped);
         let step = match node.condition {
             Condition::Down | Condition::Joining if shell.supports(Operation::Ban) => step.outlined("Ban {nodes} (pcs resource ban)."),

@@ -110,11 +110,15 @@ fn with_commands(step: Step, shell: &Shell, change: &Change) -> Step {
             ]);
             changing(step, Script::new(shell), Operation::RemoveUnitArgument, Operation::VerifyUnitArgument, values)
         }
-        Change::OpenPorts { ports, peers, direction, filter } => {
-            opening_all(step, shell, filter, *direction, peers, ports)
+        Change::OpenPorts { ports, peers, direction, filter, reply_filters } => {
+            let replies =
+                reply_filters.iter().map(|filter| Opening { filter, direction: direction.opposite(), side: "sport" });
+            let openings = [Opening { filter, direction: *direction, side: "dport" }].into_iter().chain(replies);
+            opening_all(step, shell, &Vec::from_iter(openings), peers, ports)
         }
         Change::OpenClientPort { port, sources, filter } => {
-            opening_all(step, shell, filter, Direction::Incoming, sources, &[*port])
+            let opening = Opening { filter, direction: Direction::Incoming, side: "dport" };
+            opening_all(step, shell, &[opening], sources, &[*port])
         }
         Change::Install { program, package } => {
             let step = Step { installs: Some(package.clone()), ..step };
@@ -283,32 +287,47 @@ fn having_sst_privileges(step: Step, shell: &Shell, user: &str) -> Step {
     step.printing(shell, Operation::Sql, &format!("-Ne \"{query}\""), CommandValues::new(), "granted")
 }
 
-/// Adds the commands that open `ports` for all `peers`, and says if they do not last.
-fn opening_all(
-    step: Step,
-    shell: &Shell,
-    filter: &PacketFilter,
+/// The packets that a new firewall rule accepts.
+#[derive(Clone, Copy)]
+struct Opening<'a> {
+    filter: &'a PacketFilter,
     direction: Direction,
-    peers: &[String],
-    ports: &[u16],
-) -> Step {
-    let step = peers.iter().fold(step, |step, peer| opening(step, shell, filter, direction, peer, ports));
-    if matches!(filter, PacketFilter::Ufw | PacketFilter::Firewalld) {
-        return step;
-    }
-    step.unless("This lasts until the rules are reloaded, so add it to the saved rules too.", Vec::new())
+    /// `dport` for the packets to a listener, and `sport` for its replies.
+    side: &'static str,
 }
 
-/// Adds the commands that open `ports` for the address of one peer.
-fn opening(step: Step, shell: &Shell, filter: &PacketFilter, direction: Direction, peer: &str, ports: &[u16]) -> Step {
-    let (is_incoming, is_ipv6) = (direction == Direction::Incoming, is_ipv6(peer));
+/// Adds the commands that open `ports` for all `peers`, and says if they do not last.
+fn opening_all(mut step: Step, shell: &Shell, openings: &[Opening<'_>], peers: &[String], ports: &[u16]) -> Step {
+    for &packets in openings {
+        // These tools take a list of addresses of one family.
+        let takes_list = matches!(packets.filter, PacketFilter::Nftables { .. } | PacketFilter::Iptables { .. });
+        for group in peers.chunk_by(|left, right| takes_list && is_ipv6(left) == is_ipv6(right)) {
+            step = opening(step, shell, packets, group, ports);
+        }
+    }
+    if openings.iter().all(|packets| packets.filter.saves_changes()) {
+        return step;
+    }
+    let advice = "These rules vanish at the next reload or boot. To make them permanent, add them to the saved rules, \
+                  such as /etc/nftables.conf or /etc/iptables/rules.v4.";
+    step.unless(advice, Vec::new())
+}
+
+/// Adds the commands that open `ports` for the addresses of `peers`, which are of one family.
+fn opening(step: Step, shell: &Shell, packets: Opening<'_>, peers: &[String], ports: &[u16]) -> Step {
+    let Opening { filter, direction, side } = packets;
+    let (is_incoming, is_ipv6) = (direction == Direction::Incoming, peers.iter().any(|peer| is_ipv6(peer)));
+    let peer = &peers.join(",");
     let list = Vec::from_iter(ports.iter().map(u16::to_string)).join(",");
-    let mut values = paths([("peer", peer), ("ports", &list)]);
+    let mut values = paths([("peer", peer), ("ports", &list), ("side", side)]);
     match filter {
         PacketFilter::Nftables { family, table, chain } => {
             let (protocol, end) = (if is_ipv6 { "ip6" } else { "ip" }, if is_incoming { "saddr" } else { "daddr" });
             values.extend(paths([("family", family), ("table", table), ("chain", chain)]));
             values.extend(paths([("protocol", protocol), ("end", end), ("ports", &format!("{{ {list} }}"))]));
+            if peers.len() > 1 {
+                values.extend(paths([("peer", &format!("{{ {} }}", peers.join(", ")))]));
+            }
             step.then(shell, Operation::OpenNftablesPorts, values)
         }
         PacketFilter::Iptables { program } => {

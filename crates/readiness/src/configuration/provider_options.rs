@@ -7,7 +7,7 @@ use galera_rca_rules::tables::{OptionRestriction, ProviderOptionSpec, provider_o
 
 use super::spelling::intended_name;
 use crate::finding::CheckFinding;
-use crate::node_config::NodeConfig;
+use crate::node_config::{NodeConfig, collected_path};
 
 /// Reports malformed, unknown, invalid and discouraged provider options. If a key is repeated, only its effective value
 /// is checked.
@@ -116,6 +116,21 @@ pub(crate) fn loses_tls(node: &NodeConfig) -> bool {
         malformed: Vec::new(),
     };
     !node.has_tls() && NodeConfig { provider: merged, ..NodeConfig::default() }.has_tls()
+}
+
+/// Says which line has turned TLS off by overriding another, and returns the line that has the options of both.
+pub(crate) fn restore_tls(node: &NodeConfig) -> Option<(String, String)> {
+    let (last, earlier) =
+        (node.provider_options_setting().filter(|_| loses_tls(node))?, overridden_lines(node).last()?);
+    let [last, earlier] = [last, earlier].map(|ServerSetting { position, .. }| {
+        format!("{}:{}", collected_path(&position.file).unwrap_or(&position.file), position.line)
+    });
+    let origin =
+        format!("On {}, {last} overrides the wsrep_provider_options of {earlier}, which enable TLS.", node.name);
+
+    let lost = lost_options(node);
+    let changes = Vec::from_iter(lost.iter().map(|option| (option.key.as_str(), Some(option.value.as_str()))));
+    Some((origin, node.provider.render_with_changes(&changes)))
 }
 
 fn check_overridden_line(node: &NodeConfig) -> Option<CheckFinding> {

@@ -14,7 +14,7 @@ use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::node_argument;
 
 use super::member::{Member, has_address, possible_donors, resolve};
-use super::plain_rules::{Attempt, blocking_rules};
+use super::plain_rules::{Attempt, blocking_rules, filters_of_reply};
 use crate::CheckFinding;
 use crate::repair::{Change, Direction, PacketFilter};
 
@@ -24,6 +24,8 @@ struct Blocked<'a> {
     lines: BTreeSet<&'a FileLine>,
     ports: BTreeSet<u16>,
     peers: BTreeSet<Address>,
+    /// The chains that would then block the replies.
+    reply_filters: BTreeSet<PacketFilter>,
     /// The nodes that cannot join because of it.
     joiners: BTreeSet<&'a str>,
     /// The nodes out of service that it keeps from a member, although they can reach another one.
@@ -40,10 +42,10 @@ pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<C
             for port in listener.ports() {
                 let is_group_port = port == listener.ports()[0];
                 let (joiner, donor) = if is_group_port { (caller, listener) } else { (listener, caller) };
-                for (filter, line) in
-                    blocking_rules(&member.config.host, Attempt { direction, peer: address, port, is_reply: false })
-                {
+                let request = Attempt { direction, peer: address, port, is_reply: false };
+                for (filter, line) in blocking_rules(&member.config.host, request) {
                     let blocked = all.entry((direction, filter)).or_default();
+                    blocked.reply_filters.extend(filters_of_reply(&member.config.host, request));
                     blocked.lines.insert(line);
                     blocked.ports.insert(port);
                     blocked.peers.insert(address);
@@ -193,9 +195,10 @@ fn describe(member: &Member<'_>, direction: Direction, filter: PacketFilter, blo
         .collect();
     finding.startup = (!blocked.joiners.contains(member.name())).then_some(StartupOutcome::Joins);
     let ports = Vec::from_iter(blocked.ports.iter().copied());
+    let reply_filters = Vec::from_iter(blocked.reply_filters.iter().cloned());
     let peers = Vec::from_iter(blocked.peers.iter().map(Address::to_string));
     finding
         .with_text("ports", crate::repair::describe_ports(&ports))
         .with_text("peers", format!("{} {}", direction.preposition(), format_name_list(&peers)))
-        .with_repair(Change::OpenPorts { ports, peers, direction, filter })
+        .with_repair(Change::OpenPorts { ports, peers, direction, filter, reply_filters })
 }

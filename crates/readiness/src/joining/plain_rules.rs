@@ -44,17 +44,36 @@ pub(super) fn has_no_rules(host: &HostFacts) -> bool {
     !host.firewalls.is_empty() && [Nftables, Iptables, Ufw, Firewalld].into_iter().all(is_known) && !lines.any(may_drop)
 }
 
-/// Returns each chain or tool that certainly blocks `attempt`, with the rule or policy that does.
-pub(super) fn blocking_rules(host: &HostFacts, attempt: Attempt) -> Vec<(PacketFilter, &FileLine)> {
-    if !host.knows_networks_of(attempt.peer) {
-        return Vec::new();
-    }
-    let mut found = blocking_nftables_chains(host, attempt);
+/// Whether the policy of a chain is judged, or only its rules.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Policy {
+    Judged,
+    Ignored,
+}
+
+/// Returns each chain that would block the reply to `request`, as one does that drops by default and tracks no connections.
+pub(super) fn filters_of_reply(host: &HostFacts, request: Attempt) -> Vec<PacketFilter> {
+    let reply = Attempt { direction: request.direction.opposite(), is_reply: true, ..request };
+    blocking_chains(host, reply, Policy::Judged).into_iter().map(|(filter, _)| filter).collect()
+}
+
+fn blocking_chains(host: &HostFacts, attempt: Attempt, policy: Policy) -> Vec<(PacketFilter, &FileLine)> {
+    let mut found = blocking_nftables_chains(host, attempt, policy);
     let (current, legacy) = match attempt.peer.is_ipv6() {
         false => (FirewallTool::Iptables, FirewallTool::IptablesLegacy),
         true => (FirewallTool::Ip6tables, FirewallTool::Ip6tablesLegacy),
     };
-    found.extend([current, legacy].into_iter().find_map(|tool| blocking_iptables_rule(host, tool, attempt)));
+    found.extend([current, legacy].into_iter().find_map(|tool| blocking_iptables_rule(host, tool, attempt, policy)));
+    found
+}
+
+/// Returns each chain or tool that certainly blocks `attempt`, with the rule or policy that does. For a reply, only a rule
+/// counts.
+pub(super) fn blocking_rules(host: &HostFacts, attempt: Attempt) -> Vec<(PacketFilter, &FileLine)> {
+    if !host.knows_networks_of(attempt.peer) {
+        return Vec::new();
+    }
+    let mut found = blocking_chains(host, attempt, if attempt.is_reply { Policy::Ignored } else { Policy::Judged });
     // These tools always accept replies.
     if attempt.is_reply {
         return found;
@@ -82,7 +101,7 @@ fn first_blocking<'a>(
     }
 }
 
-fn blocking_nftables_chains(host: &HostFacts, attempt: Attempt) -> Vec<(PacketFilter, &FileLine)> {
+fn blocking_nftables_chains(host: &HostFacts, attempt: Attempt, policy: Policy) -> Vec<(PacketFilter, &FileLine)> {
     let lines = lines_of(host, FirewallTool::Nftables).unwrap_or_default();
     let own_hook = if attempt.direction == Direction::Incoming { "input" } else { "output" };
     let own_family = if attempt.peer.is_ipv6() { "ip6" } else { "ip" };
@@ -100,7 +119,7 @@ fn blocking_nftables_chains(host: &HostFacts, attempt: Attempt) -> Vec<(PacketFi
                 && lines_of(host, FirewallTool::Iptables).is_some() => {}
             ["type", "filter", "hook", hook, ..] if hook == own_hook && [own_family, "inet"].contains(&family) => {
                 let rules = lines[index + 1..].iter().take_while(|rule| rule.value != "}");
-                let policy = Some(line).filter(|line| line.value.contains("policy drop") && !attempt.is_reply);
+                let policy = Some(line).filter(|line| line.value.contains("policy drop") && policy == Policy::Judged);
                 let filter = PacketFilter::Nftables { family: family.into(), table: table.into(), chain: chain.into() };
                 found.extend(
                     first_blocking(rules, |rule| judge_rule(host, rule, attempt), policy).map(|line| (filter, line)),
@@ -112,13 +131,19 @@ fn blocking_nftables_chains(host: &HostFacts, attempt: Attempt) -> Vec<(PacketFi
     found
 }
 
-fn blocking_iptables_rule(host: &HostFacts, tool: FirewallTool, attempt: Attempt) -> Option<(PacketFilter, &FileLine)> {
+fn blocking_iptables_rule(
+    host: &HostFacts,
+    tool: FirewallTool,
+    attempt: Attempt,
+    policy: Policy,
+) -> Option<(PacketFilter, &FileLine)> {
     let chain = if attempt.direction == Direction::Incoming { "INPUT" } else { "OUTPUT" };
     let table = lines_of(host, tool)?
         .iter()
         .skip_while(|line| line.value != "*filter")
         .take_while(|line| line.value != "COMMIT");
-    let policy = table.clone().find(|line| line.value.starts_with(&format!(":{chain} DROP")) && !attempt.is_reply);
+    let policy =
+        table.clone().find(|line| line.value.starts_with(&format!(":{chain} DROP")) && policy == Policy::Judged);
     let rules = table.filter(|line| line.value.starts_with(&format!("-A {chain} ")));
     let program = <&str>::from(tool).trim_end_matches("-save").to_owned();
     Some((PacketFilter::Iptables { program }, first_blocking(rules, |rule| judge_rule(host, rule, attempt), policy)?))

@@ -5,7 +5,9 @@ use galera_rca_text::prose::format_name_list;
 
 use super::member::Member;
 use super::settings::Encryption;
+use crate::configuration::provider_options::restore_tls;
 use crate::configuration::sst::{SstEncryption, script_option};
+use crate::node_config::collected_path;
 use crate::repair::Change;
 use crate::{CheckFinding, NodeConfig};
 
@@ -87,6 +89,16 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
     let model = strict.iter().find_map(|other| other.configuration);
     for member in plain.into_iter().filter(|_| runs_tls || !keeps_plaintext) {
         let check_id = if member.is_running() { "tls-missing-on-member" } else { "tls-on-some-nodes" };
+        if let Some(node) = member.configuration
+            && let Some((origin, line)) = restore_tls(node)
+        {
+            let text = "Replace the last line that sets wsrep_provider_options with this one.".to_owned();
+            let edit = Change::set_option(node, "wsrep_provider_options", &line);
+            let change = Some(edit.unwrap_or_else(|| Change::Manual { text, paste: sanitize(&line) }));
+            findings
+                .push(CheckFinding { change, ..finding(check_id, member).with_text("origin", origin).with_fix(line) });
+            continue;
+        }
         let enabling = CheckFinding { change: Some(enable_tls(member, model)), ..finding(check_id, member) };
         findings.push(
             tls_options(member, model)
@@ -126,8 +138,12 @@ fn enable_tls(member: &Member<'_>, model: Option<&NodeConfig>) -> Change {
         Some(node) => ("replace wsrep_provider_options with this line", node.provider.render_with_changes(&options)),
         None => ("add these options to GALERA_OPTIONS", join_options(&options)),
     };
-    let text =
-        format!("Enable TLS. Install the cluster's CA file and the node's own certificate and key, and {place}.");
+    let position = member.configuration.and_then(NodeConfig::provider_options_setting).map(|line| &line.position);
+    let in_effect = position.and_then(|line| Some(format!(" It is in {}:{}.", collected_path(&line.file)?, line.line)));
+    let text = format!(
+        "Enable TLS. Install the cluster's CA file and the node's own certificate and key, and {place}.{}",
+        sanitize(&in_effect.unwrap_or_default())
+    );
     Change::Manual { text, paste: sanitize(&paste) }
 }
 

@@ -138,7 +138,7 @@ fn fix(document: &Document, screen: &[Block<'_>]) -> Option<FixOutline> {
     let shown = Some(sentences.join(" ")).filter(|text| !text.is_empty())?;
 
     match &document.fix {
-        Some(outline) if outline.items.first().is_some_and(|first| shown.contains(&first.text)) => {
+        Some(outline) if outline.first_items().first().is_none_or(|first| shown.contains(&first.text)) => {
             Some(outline.clone())
         }
         _ => Some(FixOutline::advice(shown, Risk::None, Vec::new())),

@@ -2,7 +2,6 @@
 //!
 //! [`explain_query`] accepts any of these and returns an [`Explanation`]. This module performs no IO.
 
-pub mod guess;
 mod nearest;
 pub mod print;
 mod reference;

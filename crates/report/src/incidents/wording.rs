@@ -146,25 +146,6 @@ pub(crate) fn data_answer(answer: DataAnswer) -> &'static str {
     }
 }
 
-/// Names the incidents in which transactions were or may be lost. Returns an empty string if there is none.
-pub(crate) fn describe_losses(document: &Document) -> String {
-    let mut sentences = Vec::new();
-    for (answer, statement) in
-        [(DataAnswer::Lost, "Transactions were lost"), (DataAnswer::MayBeLost, "Transactions may be lost")]
-    {
-        let affected = document.incidents.iter().filter(|incident| incident.data_answer() == answer);
-        let numbers = Vec::from_iter(affected.map(|incident| incident.number.to_string()));
-        match numbers.split_last() {
-            Some((last, [])) => sentences.push(format!("{statement} in incident {last}.")),
-            Some((last, others)) => {
-                sentences.push(format!("{statement} in incidents {} and {last}.", others.join(", ")))
-            }
-            None => {}
-        }
-    }
-    sentences.join(" ")
-}
-
 /// Returns the title, which is marked if the incident is open or only a warning. A planned restart has a title of its own.
 pub(crate) fn title(incident: &Incident) -> String {
     match incident.kind {

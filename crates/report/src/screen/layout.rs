@@ -3,6 +3,8 @@
 //! Facts are always shown. A remark is shown if it fits a terminal of [`REFERENCE_WIDTH`] columns, whatever the real width
 //! is, so that everybody who looks at an incident reads the same sentences.
 
+use std::io::{self, Write};
+
 use anstyle::{AnsiColor, Style};
 use galera_rca_document::printable::printable;
 use galera_rca_rules::schema::Risk;
@@ -224,16 +226,17 @@ impl ScreenLayout {
         fields
     }
 
-    /// Returns the lines to print.
-    pub(super) fn into_lines(self, options: TextOptions) -> Vec<String> {
-        let (mut lines, mut previous_label) = (self.headline_rows(options), None);
+    /// Prints the screen.
+    pub(super) fn write(&self, out: &mut dyn Write, options: TextOptions) -> io::Result<()> {
+        self.headline_rows(options).iter().try_for_each(|row| writeln!(out, "{row}"))?;
+        let mut previous_label = None;
         for block in &self.blocks {
             for row in block.paragraphs.iter().flat_map(|paragraph| paragraph.rows(options)) {
                 let label = if previous_label.replace(block.label) == Some(block.label) { "" } else { block.label };
-                lines.push(format!("{}{row}", options.paint(Style::new().bold(), &format!("{label:LABEL_WIDTH$}"))));
+                writeln!(out, "{}{row}", options.paint(Style::new().bold(), &format!("{label:LABEL_WIDTH$}")))?;
             }
         }
-        lines
+        Ok(())
     }
 
     fn headline_rows(&self, options: TextOptions) -> Vec<String> {

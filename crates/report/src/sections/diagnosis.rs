@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, Evidence, EvidenceRole, RemedyStep};
+use galera_rca_document::{
+    AlternativeCause, CheckResult, Diagnosis, DiagnosisCheck, Document, Evidence, EvidenceRole, RemedyStep,
+};
 use galera_rca_model::template::template;
 use galera_rca_rules::schema::RemedyKind;
 
+use super::shown::Shown;
 use super::{Block, Detail, Item, field, text_field};
 use crate::labels::describe_faulty_node;
 use crate::labels::describe_location;
@@ -28,44 +31,45 @@ pub(super) fn describe_occurrences(diagnosis: &Diagnosis) -> String {
     time.into_iter().chain(times).collect::<Vec<_>>().join(", ")
 }
 
-/// Returns all fields of a diagnosis other than its [`facts`] and [`cause_and_result`].
-pub(super) fn details<'a>(document: &Document, diagnosis: &'a Diagnosis, detail: Detail<'_>) -> Vec<Block<'a>> {
+/// Returns the fields of a diagnosis other than its [`facts`] and [`cause_and_result`], without what is `shown` already.
+pub(super) fn details<'a>(
+    document: &Document,
+    diagnosis: &'a Diagnosis,
+    detail: Detail<'_>,
+    shown: &Shown,
+) -> Vec<Block<'a>> {
     let is_condensed = matches!(detail, Detail::Condensed);
     let lines = if is_condensed {
         distinct_evidence(diagnosis, MAX_EVIDENCE_LINES)
     } else {
         diagnosis.evidence.iter().collect()
     };
-    let mut blocks = crash_and_release(diagnosis);
-    blocks.push(text_field("NODE", Some(describe_faulty_node(diagnosis))));
+    let mut blocks = crash_and_release(diagnosis, shown);
+    blocks.push(text_field("NODE", shown.unless_shown(describe_faulty_node(diagnosis))));
     blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, lines)]));
-    blocks.extend(diagnosis.verify.iter().map(check_field));
-    let steps = diagnosis.remedy.iter().zip(1..).flat_map(|(remedy, number)| step_items(remedy, Some(number)));
-    let needs_plan = diagnosis.remedy.iter().any(|remedy| remedy.kind.is_left_to_planner(remedy.risk));
-    let steps = steps.chain(needs_plan.then(|| Item::Text(USE_PLAN.to_owned())));
+    blocks.extend(diagnosis.verify.iter().map(|check| check_field(check, shown)));
+    blocks.push(remedies_field(document, diagnosis, shown));
     let sources = Item::Sources(if is_condensed { &[] } else { &diagnosis.references });
-    // The remedies of a rule are written for any cluster, and FIX on the first screen is the plan for this one.
-    let has_outline = document.fix.is_some() && document.headline.diagnosis == Some(diagnosis.rank);
-    blocks.push(field(if has_outline { "REMEDIES" } else { "FIX" }, steps));
     blocks.extend([
         text_field("WHY", Some(&diagnosis.why)),
         text_field("IMPACT", Some(&diagnosis.impact)),
         field("UNKNOWN", undecided_items(diagnosis)),
         field("SYMPTOMS", symptom_items(diagnosis)),
-        field("OTHER CAUSES", alternative_items(diagnosis)),
+        field("OTHER CAUSES", alternative_items(diagnosis, shown)),
         field("RULE", [Item::Command(format!("galera-rca rules show {}", diagnosis.rule)), sources]),
     ]);
     blocks
 }
 
 /// Returns the facts, the cause, one evidence line, the first check and a fix that can be pasted.
-pub(super) fn brief<'a>(document: &Document, diagnosis: &'a Diagnosis) -> Vec<Block<'a>> {
+pub(super) fn brief<'a>(document: &Document, diagnosis: &'a Diagnosis, shown: &Shown) -> Vec<Block<'a>> {
     let mut blocks = vec![facts(diagnosis)];
-    blocks.extend(cause_and_result(diagnosis));
+    blocks.extend(cause_and_result(diagnosis, shown));
     blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, distinct_evidence(diagnosis, 1))]));
-    blocks.extend(diagnosis.verify.first().map(check_field));
-    let with_paste = diagnosis.remedy.iter().find(|remedy| !remedy.paste.is_empty());
-    if let Some(remedy) = with_paste.or(diagnosis.remedy.first().filter(|_| !document.startup.is_empty())) {
+    blocks.extend(diagnosis.verify.first().map(|check| check_field(check, shown)));
+    let remedies = further_remedies(document, diagnosis, shown);
+    let with_paste = remedies.iter().copied().find(|remedy| !remedy.paste.is_empty());
+    if let Some(remedy) = with_paste.or(remedies.first().copied().filter(|_| !document.startup.is_empty())) {
         blocks.push(
             if with_paste.is_some() && document.corrections.iter().any(|patch| patch.adds_line(&remedy.paste)) {
                 field("FIX", [Item::Step(None, "Apply the diff below.".to_owned(), remedy.risk)])
@@ -83,12 +87,40 @@ pub(super) fn command_on<'a>(location: &str, command: &str) -> [Item<'a>; 2] {
 }
 
 /// Returns the cause of a diagnosis, and what `verify` has found.
-pub(super) fn cause_and_result(diagnosis: &Diagnosis) -> [Block<'_>; 2] {
-    let result = diagnosis.verified.as_ref().map(|answer| answer.summary());
-    [text_field("CAUSE", Some(&diagnosis.cause)), text_field("RESULT", result)]
+pub(super) fn cause_and_result<'a>(diagnosis: &Diagnosis, shown: &Shown) -> [Block<'a>; 2] {
+    let result = diagnosis.verified.as_ref().and_then(|answer| shown.unless_shown(answer.summary()));
+    [text_field("CAUSE", shown.rest_of(&diagnosis.cause)), text_field("RESULT", result)]
 }
 
-/// Follows general remedies that mention an operation on a server.
+/// Returns the remedies of a rule that FIX does not have. None of them starts, stops or rebuilds a server, because only the
+/// plan has the guards for that.
+fn further_remedies<'a>(document: &Document, diagnosis: &'a Diagnosis, shown: &Shown) -> Vec<&'a RemedyStep> {
+    let mut further = Vec::new();
+    for (index, remedy) in diagnosis.remedy.iter().enumerate() {
+        let is_repair_shown = shown.has_fix() && document.recovery.remedies_in_fix.contains(&(diagnosis.rank, index));
+        let is_text_shown = shown.has(&remedy.step) && shown.has(&remedy.paste);
+        if !remedy.kind.is_left_to_planner(remedy.risk) && !is_repair_shown && !is_text_shown {
+            further.push(remedy);
+        }
+    }
+    further
+}
+
+fn remedies_field<'a>(document: &Document, diagnosis: &'a Diagnosis, shown: &Shown) -> Block<'a> {
+    let remedies = further_remedies(document, diagnosis, shown);
+    let is_numbered = remedies.len() > 1;
+    let steps =
+        remedies.into_iter().zip(1..).flat_map(|(remedy, number)| step_items(remedy, is_numbered.then_some(number)));
+
+    // The remedies of a rule are written for any cluster, and FIX on the first screen is the plan for this one.
+    if document.fix.is_some() && (document.headline.diagnosis == Some(diagnosis.rank) || diagnosis.effect.is_some()) {
+        return field("FURTHER STEPS", steps);
+    }
+    let needs_plan = diagnosis.remedy.iter().any(|remedy| remedy.kind.is_left_to_planner(remedy.risk));
+    field("FIX", steps.chain((needs_plan && !diagnosis.is_resolved()).then(|| Item::Text(USE_PLAN.to_owned()))))
+}
+
+/// Takes the place of the remedies that operate a server.
 const USE_PLAN: &str = "Start, stop or rebuild a server only as the runbook says, because it protects the data.";
 
 fn step_items(remedy: &RemedyStep, number: Option<usize>) -> [Item<'_>; 2] {
@@ -97,8 +129,13 @@ fn step_items(remedy: &RemedyStep, number: Option<usize>) -> [Item<'_>; 2] {
 }
 
 /// Returns a check command with its result if it was run, and how to interpret its output unless the result is
-/// conclusive.
-fn check_field(check: &DiagnosisCheck) -> Block<'_> {
+/// conclusive. Of the check on the first screen, it has only what that has left out.
+fn check_field<'a>(check: &'a DiagnosisCheck, shown: &Shown) -> Block<'a> {
+    if shown.has(&check.run) && shown.has(&check.confirmation()) {
+        let variants = check.node_variants.iter().flat_map(|other| command_on(&other.on, &other.run));
+        return field("NOTE", variants.chain(shown.unless_shown(check.refutation()).map(Item::Text)));
+    }
+
     // The reason why a check was not run is already shown with the diagnosis and in the verification plan.
     let answer = check.answer.as_ref().filter(|answer| answer.result != CheckResult::NotRun);
     // Only a read-only command is labeled CHECK. A custom rule can have commands that change something.
@@ -137,9 +174,11 @@ fn symptom_items(diagnosis: &Diagnosis) -> Vec<Item<'_>> {
     items
 }
 
-fn alternative_items(diagnosis: &Diagnosis) -> Vec<Item<'_>> {
+fn alternative_items<'a>(diagnosis: &'a Diagnosis, shown: &Shown) -> Vec<Item<'a>> {
     let mut items = Vec::from_iter(diagnosis.settled.iter().map(|settled| Item::Entry(settled.summary())));
-    for alternative in &diagnosis.alternatives {
+    let is_shown =
+        |likely: &&AlternativeCause| !likely.repair.is_empty() && shown.has(&likely.check) && shown.has(&likely.repair);
+    for alternative in diagnosis.alternatives.iter().filter(|likely| !is_shown(likely)) {
         items.push(Item::Entry(alternative.cause.clone()));
         if !alternative.check.is_empty() {
             items.extend(command_on(&alternative.on, &alternative.check));
@@ -167,12 +206,15 @@ fn distinct_evidence(diagnosis: &Diagnosis, max_lines: usize) -> Vec<&Evidence> 
 }
 
 /// Returns the place of a crash with its first frames, and what is known about the release.
-fn crash_and_release(diagnosis: &Diagnosis) -> Vec<Block<'_>> {
+fn crash_and_release<'a>(diagnosis: &Diagnosis, shown: &Shown) -> Vec<Block<'a>> {
     let mut blocks = Vec::new();
     if let Some(crash) = &diagnosis.crash {
         let stack = (crash.is_unexplained && !crash.frames.is_empty()).then(|| Item::Command(crash.frames.join("\n")));
-        blocks.push(field("CRASH", std::iter::once(Item::Lead(crash.description.clone())).chain(stack)));
+        blocks.push(field(
+            "CRASH",
+            shown.unless_shown(crash.description.clone()).map(Item::Lead).into_iter().chain(stack),
+        ));
     }
-    blocks.extend(diagnosis.release_advice.iter().map(|advice| text_field("RELEASE", Some(advice))));
+    blocks.extend(diagnosis.release_advice.iter().map(|advice| text_field("RELEASE", shown.unless_shown(advice))));
     blocks
 }

@@ -76,9 +76,8 @@ pub(super) fn timeline(document: &Document) -> Section<'_> {
 
     // Within one second, a change precedes its effect.
     let changes = document.incidents.last().into_iter().flat_map(|latest| document.changes_around(latest));
-    let changes = changes.filter(|change| !change.is_activity() && change.stop_description.is_none());
-    let mut rows =
-        Vec::from_iter(changes.filter_map(|change| Some((Some(change.hosts.first()?.at), change.with_nodes()))));
+    let changes = changes.filter(|(change, host)| !change.is_activity() && host.stopped_at.is_none());
+    let mut rows = Vec::from_iter(changes.map(|(change, host)| (Some(host.at), change.describe_on(host))));
     rows.extend(events.into_iter().map(|event| (event.at, event.with_reason())));
     rows.sort_by_key(|(at, _)| at.map(ReportTimestamp::truncated_to_second));
 
@@ -138,18 +137,21 @@ fn event_table<'a>(document: &Document, incident: &'a Incident) -> Table<'a> {
     table
 }
 
-/// Returns what has changed on the hosts around an incident. Of the commands and services, it has only the first few.
+/// Returns what has changed on the hosts around an incident. Of the commands and services, it has those nearest to its start.
 fn changes<'a>(document: &Document, incident: &Incident) -> Vec<Item<'a>> {
-    let (mut items, mut activities) = (Vec::new(), 0);
-    for change in document.changes_around(incident) {
-        activities += usize::from(change.is_activity());
-        if let Some((host, from)) = change.hosts.first().zip(incident.from)
-            && (!change.is_activity() || activities <= MAX_ACTIVITIES)
-        {
-            items.push(Item::Entry(format!("{}  {}.", host.at.format_relative_to(from), change.with_nodes())));
-        }
+    let Some(from) = incident.from else { return Vec::new() };
+    let (mut activities, mut changes): (Vec<_>, Vec<_>) =
+        document.changes_around(incident).into_iter().partition(|(change, _)| change.is_activity());
+    activities.sort_by_key(|(_, host)| (host.at.instant() - from.instant()).abs());
+    changes.extend(activities.into_iter().take(MAX_ACTIVITIES));
+    changes.sort_by_key(|(_, host)| host.at);
+
+    let mut lines = Vec::new();
+    for (change, host) in changes {
+        lines.push(format!("{}  {}.", host.at.format_relative_to(from), change.describe_on(host)));
     }
-    items
+    lines.dedup();
+    lines.into_iter().map(Item::Entry).collect()
 }
 
 /// Returns the first log lines that the events of an incident quote, each after its place.

@@ -6,12 +6,14 @@
 mod diagnosis;
 pub(crate) mod incidents;
 pub(crate) mod runbook;
+mod shown;
 pub(crate) mod support;
 mod tables;
 mod trust;
 
 use std::collections::BTreeSet;
 
+use galera_rca_document::data::DataAnswer;
 use galera_rca_document::headline::VerdictLabel;
 use galera_rca_document::incident::IncidentKind;
 use galera_rca_document::node_id::NodeId;
@@ -22,6 +24,7 @@ use galera_rca_rules::schema::{Risk, Severity};
 use galera_rca_text::prose::format_name_list;
 
 use self::runbook::StepList;
+use self::shown::Shown;
 use crate::ticket::Ticket;
 use crate::{screen, summary};
 
@@ -212,21 +215,23 @@ pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Secti
     let min_listed = if ticket.is_some() { 1 } else { 2 };
     let mut incident_list = (unplanned >= min_listed).then(|| incidents::list(document));
 
-    let mut sections = vec![Section::new(SectionKind::Summary(document), "", screen::blocks(document))];
+    let screen = screen::blocks(document);
+    let shown = &Shown::new(&screen);
+    let mut sections = vec![Section::new(SectionKind::Summary(document), "", screen)];
     sections.extend(ticket.map(support::settings));
-    sections.push(details_section(document, detail));
+    sections.push(details_section(document, detail, shown));
     if document.leads_with_incidents() {
         sections.extend(incident_list.take());
     }
 
-    sections.extend(diagnosis_sections(document, detail));
+    sections.extend(diagnosis_sections(document, detail, shown));
     sections.extend(document.tls.as_ref().map(trust::section));
     if let Some(ticket) = ticket {
         sections.push(support::crashes(ticket));
         sections.extend(recovery_sections(ticket));
     }
 
-    sections.push(advice_section(document));
+    sections.push(advice_section(document, shown));
     sections.push(differences_section(document));
     sections.extend(document.corrections.iter().map(correction_section));
 
@@ -238,7 +243,7 @@ pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Secti
     }
 
     sections.push(tables::unexplained(document));
-    sections.push(missing_section(document));
+    sections.push(missing_section(document, shown));
     if ticket.is_some() {
         sections.push(tables::nodes(document));
     }
@@ -267,9 +272,10 @@ fn recovery_sections(ticket: &Ticket) -> Vec<Section<'_>> {
 }
 
 /// Returns the node to bootstrap and the scope of a comparison.
-fn advice_section(document: &Document) -> Section<'_> {
-    let bootstrap = text_field("BOOTSTRAP", document.bootstrap.as_ref().map(|advice| advice.summary()));
-    let scope = text_field("SCOPE", document.comparison.as_ref().map(|scope| scope.summary()));
+fn advice_section<'a>(document: &Document, shown: &Shown) -> Section<'a> {
+    let advice = document.bootstrap.as_ref().map(|advice| advice.sentences()).filter(|(answer, _)| !shown.has(answer));
+    let bootstrap = text_field("BOOTSTRAP", advice.map(|(answer, details)| format!("{answer} {details}")));
+    let scope = text_field("SCOPE", document.comparison.as_ref().and_then(|scope| shown.unless_shown(scope.summary())));
     Section::new(SectionKind::Advice, "Advice", [bootstrap, scope])
 }
 
@@ -282,30 +288,24 @@ fn correction_section(patch: &OptionFilePatch) -> Section<'_> {
 
 /// Returns the sections that show one diagnosis of any rank in full, with the node states and the inputs.
 pub(crate) fn build_for_diagnosis<'a>(document: &'a Document, diagnosis: &'a Diagnosis) -> Vec<Section<'a>> {
-    let mut blocks = vec![diagnosis::facts(diagnosis), status_field(document)];
-    blocks.extend(diagnosis::cause_and_result(diagnosis));
-    blocks.extend(screen::blocks(document).into_iter().filter(|block| {
-        document.headline.diagnosis == Some(diagnosis.rank) && matches!(block, Block::Field(label, _) if label == "FIX")
-    }));
-    blocks.extend(diagnosis::details(document, diagnosis, Detail::Condensed));
+    let is_fix = |block: &Block<'_>| matches!(block, Block::Field(label, _) if label == "FIX");
+    let has_fix = document.headline.diagnosis == Some(diagnosis.rank);
+    let fix = Vec::from_iter(screen::blocks(document).into_iter().filter(|block| has_fix && is_fix(block)));
+    let shown = &Shown::new(&fix);
+
+    let mut blocks = vec![diagnosis::facts(diagnosis), status_field(document, shown)];
+    blocks.extend(diagnosis::cause_and_result(diagnosis, shown));
+    blocks.extend(fix);
+    blocks.extend(diagnosis::details(document, diagnosis, Detail::Condensed, shown));
     let details = Section::new(SectionKind::Diagnosis(diagnosis, DiagnosisLabel::Severity), &diagnosis.title, blocks);
-    let sections = [details, missing_section(document), tables::inputs(document, None)];
+    let sections = [details, missing_section(document, shown), tables::inputs(document, None)];
     sections.into_iter().filter(|section| !section.blocks.is_empty()).collect()
 }
 
 /// Returns what the first screen leaves out about its own subjects. A ticket has each diagnosis in a section of its own.
-fn details_section<'a>(document: &'a Document, detail: Detail<'a>) -> Section<'a> {
+fn details_section<'a>(document: &'a Document, detail: Detail<'a>, shown: &Shown) -> Section<'a> {
     let stands_alone = matches!(detail, Detail::Standalone(_));
-    // A report that stands alone lists the statements and the positions with its nodes.
-    let data = document.data.as_ref().filter(|_| !stands_alone);
-    let statements =
-        data.into_iter().flat_map(|data| &data.statements).map(|statement| Item::Text(statement.with_evidence()));
-    let positions = data.filter(|data| data.current().next().is_some()).into_iter().flat_map(|data| &data.positions);
-    let mut blocks = vec![
-        status_field(document),
-        field("LEADS", document.leads.iter().map(|lead| Item::Entry(lead.summary()))),
-        field("POSITIONS", statements.chain(positions.map(|position| Item::Entry(position.summary())))),
-    ];
+    let mut blocks = vec![status_field(document, shown), positions_field(document, shown)];
 
     match document.headline_diagnosis() {
         Some(_) if stands_alone && document.leads_with_incidents() => blocks.push(incidents::worst(document)),
@@ -313,15 +313,36 @@ fn details_section<'a>(document: &'a Document, detail: Detail<'a>) -> Section<'a
         Some(first) => {
             blocks.push(text_field("TIME", Some(diagnosis::describe_occurrences(first))));
             let is_told = document.causes.iter().any(|cause| cause.statement.contains(&first.cause));
-            blocks.push(text_field("CAUSE", (!is_told).then_some(&first.cause)));
-            blocks.extend(diagnosis::details(document, first, detail));
+            blocks.push(text_field("CAUSE", shown.rest_of(&first.cause).filter(|_| !is_told)));
+            blocks.extend(diagnosis::details(document, first, detail, shown));
         }
         None => {
-            let check = document.node_to_check().map(|node| diagnosis::command_on(node.node.name(), &node.run));
+            let node = document.node_to_check().filter(|node| !shown.has(&node.run));
+            let check = node.map(|node| diagnosis::command_on(node.node.name(), &node.run));
             blocks.push(field("CHECK", check.into_iter().flatten()));
         }
     }
     Section::new(SectionKind::HeadlineDetails, "Details", blocks)
+}
+
+/// Returns the reasons and the evidence for DATA, the losses of other incidents, and the position of each node.
+fn positions_field<'a>(document: &Document, shown: &Shown) -> Block<'a> {
+    let Some(data) = &document.data else { return field("POSITIONS", []) };
+    let has_data_section = document.data_summary.as_ref().is_some_and(|summary| !summary.remarks.is_empty());
+
+    let mut items = Vec::new();
+    for statement in &data.statements {
+        let sentences = match statement.answer {
+            _ if shown.has(&statement.text) => None,
+            DataAnswer::Unknown | DataAnswer::NoneLost if has_data_section => Some(statement.reason()),
+            _ => Some(statement.text.clone()),
+        };
+        items.push(Item::Text(Vec::from_iter(sentences.into_iter().chain(statement.citation())).join(" ")));
+    }
+    if data.current().next().is_some() {
+        items.extend(data.positions.iter().map(|position| Item::Entry(position.summary())));
+    }
+    field("POSITIONS", items)
 }
 
 /// Lists every object and row that a comparison has found. A single difference is already described by its diagnosis.
@@ -341,9 +362,10 @@ fn differences_section(document: &Document) -> Section<'_> {
 }
 
 /// Returns the state of each node with its evidence, and the outage of the whole cluster.
-fn status_field(document: &Document) -> Block<'_> {
+fn status_field<'a>(document: &Document, shown: &Shown) -> Block<'a> {
     let nodes = summary::describe_each_node(document).map(Item::Entry);
-    field("NODES", nodes.chain(summary::describe_outage(document).map(Item::Text)))
+    let outage = summary::describe_outage(document).and_then(|outage| shown.unless_shown(outage));
+    field("NODES", nodes.chain(outage.map(Item::Text)))
 }
 
 /// Returns whether two diagnoses are the same advice on the configuration, each for its own node.
@@ -354,7 +376,7 @@ fn is_same_advice(first: &Diagnosis, other: &Diagnosis) -> bool {
 }
 
 /// Returns a section for each diagnosis, followed by one that lists the resolved problems.
-fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Section<'a>> {
+fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>, shown: &Shown) -> Vec<Section<'a>> {
     let Some(first) = document.diagnoses.first() else { return Vec::new() };
     let stands_alone = matches!(detail, Detail::Standalone(_));
     let mut sections = Vec::new();
@@ -370,7 +392,7 @@ fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Sec
         } else if !stands_alone && diagnosis.rank != first.rank && diagnosis.is_historical(first) {
             resolved.push(text_field(&format!("{}.", diagnosis.rank), Some(summary::summarize_resolved(diagnosis))));
         } else {
-            sections.push(diagnosis_section(document, diagnosis, detail, also));
+            sections.push(diagnosis_section(document, diagnosis, detail, also, shown));
         }
     }
 
@@ -406,6 +428,7 @@ fn diagnosis_section<'a>(
     diagnosis: &'a Diagnosis,
     detail: Detail<'a>,
     also: Block<'a>,
+    shown: &Shown,
 ) -> Section<'a> {
     let is_first = document.diagnoses.first().is_some_and(|first| first.rank == diagnosis.rank);
     let is_condensed = matches!(detail, Detail::Condensed);
@@ -415,14 +438,14 @@ fn diagnosis_section<'a>(
     // Next to the state of a node, an informational diagnosis is not worth a page.
     let is_main = is_first && (document.headline.node.is_none() || diagnosis.severity > Severity::Info);
     if is_condensed && !is_main {
-        let blocks = diagnosis::brief(document, diagnosis).into_iter().chain([also]);
+        let blocks = diagnosis::brief(document, diagnosis, shown).into_iter().chain([also]);
         return Section::new(SectionKind::OtherDiagnosis(diagnosis, label), numbered_title, blocks);
     }
 
     let mut blocks = vec![diagnosis::facts(diagnosis)];
-    blocks.extend(diagnosis::cause_and_result(diagnosis));
+    blocks.extend(diagnosis::cause_and_result(diagnosis, shown));
     blocks.push(also);
-    blocks.extend(diagnosis::details(document, diagnosis, detail));
+    blocks.extend(diagnosis::details(document, diagnosis, detail, shown));
 
     let title = if is_condensed { &diagnosis.title } else { &numbered_title };
     Section::new(SectionKind::Diagnosis(diagnosis, label), title, blocks)
@@ -444,7 +467,8 @@ fn label_of(document: &Document, diagnosis: &Diagnosis, is_first: bool) -> Diagn
     }
 }
 
-fn missing_section(document: &Document) -> Section<'_> {
-    let fields = document.missing_evidence.iter().map(|evidence| text_field("MISSING", Some(evidence.summary())));
+fn missing_section<'a>(document: &Document, shown: &Shown) -> Section<'a> {
+    let missing = document.missing_evidence.iter();
+    let fields = missing.map(|evidence| text_field("MISSING", shown.unless_shown(evidence.summary())));
     Section::new(SectionKind::Missing, "Missing input", fields)
 }

@@ -9,7 +9,6 @@ use galera_rca_text::prose::format_bytes;
 
 use super::{Block, Cell, CellKind, Item, Section, SectionKind, Table, field, text_field};
 use crate::html::picture::time::{ClockOffsets, format_duration};
-use crate::summary;
 use crate::ticket::Ticket;
 
 /// Maximum length of a log message in a cell.
@@ -51,12 +50,7 @@ pub(super) fn nodes(document: &Document) -> Section<'_> {
         ]);
     }
 
-    let states = field("STATUS", summary::describe_each_node(document).map(Item::Entry));
-    let statements =
-        document.data.iter().flat_map(|data| &data.statements).map(|statement| Item::Text(statement.text.clone()));
-    let positions =
-        document.data.iter().flat_map(|data| &data.positions).map(|position| Item::Entry(position.summary()));
-    Section::new(SectionKind::Nodes, "Nodes", [states, field("DATA", statements.chain(positions)), Block::Table(table)])
+    Section::new(SectionKind::Nodes, "Nodes", [Block::Table(table)])
 }
 
 /// Returns the inputs and the problems with reading them. A `ticket` adds their sizes and checksums.

@@ -120,6 +120,8 @@ pub struct CompareRule {
     /// statement then explains it.
     #[serde(default)]
     pub is_result_of_ddl: bool,
+    #[serde(default)]
+    pub tags: Vec<crate::tag::Tag>,
     /// The generated commands are attached to the first step of the kind `fix`.
     pub remedy: Vec<Remedy>,
 }

@@ -33,7 +33,7 @@ impl ReportWriter<'_> {
         let statement =
             self.statement(crash.answer(), &[], &text, std::iter::once(line), self.is_recent(crash.noticed));
         let scope = if statement.answer == DataAnswer::Unknown { DataScope::CachedWriteSets } else { statement.scope };
-        Some(DataStatement { scope, ..statement })
+        Some(DataStatement { scope, noticed_at: crash.noticed.at.map(Into::into), ..statement })
     }
 
     /// Returns what is known about a crash without the settings of its members.

@@ -1,9 +1,9 @@
 //! Writes the answer to the question whether transactions were lost, from the model's history of the data.
 
 mod crashes;
+pub(crate) mod present;
 
-use chrono::TimeDelta;
-use galera_rca_document::data::{DataPosition, DataReport, DataScope, DataStatement};
+use galera_rca_document::data::{DataPosition, DataReport, DataScope, DataStatement, label_of};
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::incident::Incident;
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -11,17 +11,13 @@ use galera_rca_model::cluster::data_history::crashes::TotalCrash;
 use galera_rca_model::cluster::data_history::{
     BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason, Writes,
 };
-use galera_rca_model::cluster::replaced_data::has_transactions_of_last_member;
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::CLOCK_SKEW;
-use galera_rca_plan::state::Node;
-use galera_rca_plan::{Action, ClusterState, FixOutline};
 
-use crate::planning::Recovery;
-use crate::write::diagnosis::FaultDetails;
+use crate::answer::diagnosis::FaultDetails;
 use crate::write::history::log_position;
 use galera_rca_model::platform::detect_platform;
 use galera_rca_text::node_id::NodeId;
@@ -51,7 +47,7 @@ pub(super) fn report(
     // Another cluster's "unknown" must not displace the answer for the main one.
     let most_urgent = histories.iter().min_by_key(|(_, history)| history.answer().min(DataAnswer::Unknown));
     let mut report =
-        most_urgent.and_then(|(cluster, history)| ReportWriter { model, cluster: *cluster, history }.report());
+        most_urgent.and_then(|(cluster, history)| ReportWriter { model, cluster: *cluster, history }.report(incidents));
 
     // The positions of the nodes are equal even if their rows differ, which only the origin of an inconsistency shows.
     for (details, rank) in details.iter().zip(1..) {
@@ -70,80 +66,6 @@ pub(super) fn report(
     report
 }
 
-/// Returns `report` and `incidents`, without a denial of a loss that the plan contradicts. The history of the data knows
-/// only positions, and neither damaged files nor rows that were never replicated.
-pub(crate) fn with_plan(
-    report: Option<DataReport>,
-    mut incidents: Vec<Incident>,
-    recovery: &Recovery,
-) -> (Option<DataReport>, Vec<Incident>) {
-    let denies_loss = report.as_ref().is_some_and(|report| report.answer == DataAnswer::NoneLost);
-    let statements = [about_damaged_files(&recovery.repairs.state), about_saved_rows(recovery.fix.as_ref())];
-    let worst = statements.into_iter().flatten().min_by_key(|statement| statement.answer);
-    let Some(statement) = worst.filter(|_| denies_loss) else { return (report, incidents) };
-
-    for incident in incidents.iter_mut().filter(|incident| incident.is_open && statement.answer != DataAnswer::NoneLost)
-    {
-        incident.data = Some(statement.clone());
-    }
-    (report.map(|report| DataReport { answer: statement.answer, statements: vec![statement], ..report }), incidents)
-}
-
-/// Returns the statement about a stopped cluster whose most advanced node has damaged files.
-fn about_damaged_files(state: &ClusterState) -> Option<DataStatement> {
-    if state.nodes.iter().any(|node| node.condition.accepts_connections()) {
-        return None;
-    }
-
-    let (damaged, last_seqno) = most_advanced_node(state, Node::is_damaged)?;
-    let is_last_member = state.last_member.as_ref() == Some(damaged);
-    let has_copy =
-        |seqno| seqno >= last_seqno || (is_last_member && has_transactions_of_last_member(Some(seqno), last_seqno));
-
-    match most_advanced_node(state, |node| !node.is_damaged()) {
-        Some((_, seqno)) if seqno > last_seqno => None,
-        Some((node, seqno)) if has_copy(seqno) => {
-            Some(current_statement(DataAnswer::NoneLost, &[], &format!("{node} (seqno {seqno}) has all transactions.")))
-        }
-        _ => {
-            let text = format!(
-                "the files of {damaged} (seqno {last_seqno}) are damaged, and no other node is known to have all of its transactions."
-            );
-            Some(current_statement(DataAnswer::MayBeLost, std::slice::from_ref(damaged), &text))
-        }
-    }
-}
-
-/// Returns the statement about the rows that only one node may have, if `fix` has a person recover them.
-fn about_saved_rows(fix: Option<&FixOutline>) -> Option<DataStatement> {
-    let merge = fix?.items.iter().find(|item| item.action == Action::Merge)?;
-    let text = format!("{} may have rows that the other nodes lack.", format_name_list(&merge.nodes));
-    Some(current_statement(DataAnswer::Unknown, &merge.nodes, &text))
-}
-
-fn current_statement(answer: DataAnswer, nodes: &[NodeId], text: &str) -> DataStatement {
-    let (nodes, text) = (nodes.to_vec(), format!("{}: {text}", label_of(answer)));
-    DataStatement { answer, nodes, text, evidence: Vec::new(), is_current: true, scope: DataScope::Transactions }
-}
-
-/// Returns the id and the seqno of the first node that has the highest seqno among the candidates.
-fn most_advanced_node(state: &ClusterState, is_candidate: impl Fn(&Node) -> bool) -> Option<(&NodeId, i64)> {
-    let nodes = state.nodes.iter().rev().filter(|node| is_candidate(node));
-    nodes.filter_map(|node| Some((&node.id, node.seqno()?))).max_by_key(|(_, seqno)| *seqno)
-}
-
-/// Returns the words with which a statement begins.
-fn label_of(answer: DataAnswer) -> &'static str {
-    match answer {
-        DataAnswer::AboutToBeLost => "Data is about to be lost",
-        DataAnswer::MayDiffer => "Data may differ",
-        DataAnswer::Lost => "Data was lost",
-        DataAnswer::MayBeLost => "Data may have been lost",
-        DataAnswer::Unknown => "Unknown",
-        DataAnswer::NoneLost => "None lost",
-    }
-}
-
 struct ReportWriter<'r> {
     model: &'r ClusterModel<'r>,
     cluster: ClusterId,
@@ -152,7 +74,7 @@ struct ReportWriter<'r> {
 
 impl ReportWriter<'_> {
     /// Returns the report for the cluster, or `None` if there is no position, risk or loss to report.
-    fn report(&self) -> Option<DataReport> {
+    fn report(&self, incidents: &[Incident]) -> Option<DataReport> {
         let history = self.history;
         let positions: Vec<DataPosition> = history.nodes.iter().filter_map(|node| self.position(node)).collect();
         let mut statements = self.risks();
@@ -166,9 +88,16 @@ impl ReportWriter<'_> {
         let mut harmful = Vec::from_iter(crashes().filter_map(|crash| self.loss_in_crash(crash)).take(MAX_LOSSES));
         harmful.extend(self.restore_of_last_member());
 
-        let has_current_statement = statements.iter().any(|statement| statement.is_current);
-        if statements.is_empty() && !history.doubts.is_empty() {
-            statements.push(self.unknown(&Vec::from_iter(&history.doubts), unsettled));
+        let is_in_open_incident = |at: ReportTimestamp| incidents.iter().any(|own| own.is_open && own.includes(at));
+        let is_present =
+            |statement: &DataStatement| statement.is_current && statement.noticed_at.is_none_or(is_in_open_incident);
+        let has_current_statement = statements.iter().any(is_present);
+        if !has_current_statement && !history.doubts.is_empty() {
+            let is_relevant = |crash: &&TotalCrash| {
+                statements.is_empty() || crash.noticed.at.map(Into::into).is_none_or(is_in_open_incident)
+            };
+            let crash = unsettled.filter(is_relevant);
+            statements.push(self.unknown(&Vec::from_iter(&history.doubts), crash));
         } else if !has_current_statement && let Some(crash) = unsettled {
             statements.push(self.unknown_durability(crash));
         } else if statements.is_empty() && harmful.is_empty() {
@@ -203,20 +132,18 @@ impl ReportWriter<'_> {
 
     /// Returns the statement for one incident. `risks` and `losses` are those of the whole history.
     fn answer_incident(&self, incident: &Incident, risks: &[DataStatement], losses: &[DataStatement]) -> DataStatement {
-        let from = incident.from.map(ReportTimestamp::instant);
-        let to = incident.to.map(ReportTimestamp::instant);
-        // The end is known to a second, and the next incident may follow immediately.
-        let is_not_later = |at| incident.is_open || at < to.map(|end| end + TimeDelta::seconds(1));
-        let is_within = |at| from <= at && is_not_later(at);
+        // Without timestamps, there is only one incident.
+        let is_within = |at: Option<ReportTimestamp>| at.map_or(incident.from.is_none(), |at| incident.includes(at));
 
-        let crashes = self.history.crashes.iter().filter(|crash| is_within(crash.noticed.at));
+        let crashes = self.history.crashes.iter().filter(|crash| is_within(crash.noticed.at.map(Into::into)));
         let crash = crashes.min_by_key(|crash| crash.answer());
         let unsettled = crash.filter(|crash| crash.answer() == DataAnswer::Unknown);
         let harmful = crash.filter(|_| unsettled.is_none()).and_then(|crash| self.loss_in_crash(crash));
 
-        let time_of = |line: &LogPosition| line.at.map(ReportTimestamp::instant);
-        let risks = risks.iter().filter(|risk| is_not_later(risk.evidence.first().and_then(time_of)));
-        let losses = losses.iter().filter(|loss| loss.evidence.last().is_some_and(|line| is_within(time_of(line))));
+        let has_begun = |risk: &&DataStatement| {
+            risk.evidence.first().and_then(|line| line.at).is_none_or(|at| incident.lasts_until(at))
+        };
+        let (risks, losses) = (risks.iter().filter(has_begun), losses.iter().filter(|loss| is_within(loss.noticed_at)));
         if let Some(statement) = risks.chain(losses).chain(&harmful).min_by_key(|statement| statement.answer) {
             return statement.clone();
         }
@@ -359,6 +286,7 @@ impl ReportWriter<'_> {
             let lines = first.divergence.point.iter().map(|point| point.line).chain(group.iter().map(|loss| loss.line));
 
             let mut statement = self.statement(first.answer(), &names, &text, lines, self.is_recent(last.line));
+            statement.noticed_at = last.line.at.map(Into::into);
             if first.divergence.reason == (Reason::LostVote { is_disputed: false }) {
                 statement.scope = DataScope::LocalChanges;
             }
@@ -526,6 +454,7 @@ impl ReportWriter<'_> {
             text: sanitize(&format!("{}: {text}", label_of(answer))),
             evidence: lines.map(|line| self.locate(line)).collect(),
             is_current,
+            noticed_at: None,
             scope: DataScope::Transactions,
         }
     }

@@ -214,7 +214,9 @@ fn find_fault(event: &ChainEvent<'_>, faults: &[&RankedFault<'_, '_>]) -> Option
         let root = &ranked.fault.root;
         let Some((first, last)) = root.observed.latest else { continue };
         let began = root.observed.began.unwrap_or(first).min(first);
-        let began_during = [began, first].iter().any(|time| (from..=to).contains(time));
+        // The period of a fault about a bootstrap can include the outage before it.
+        let own_line = root.observed.began.filter(|_| matches!(event.change, Change::Formed(_)));
+        let began_during = [began, first].into_iter().chain(own_line).any(|time| (from..=to).contains(&time));
         if (began_during || (is_continued && began <= to && from <= last)) && may_explain(ranked, event) {
             best = best.max(Some((root.severity >= Severity::Error, began_during, Reverse(ranked.index))));
         }

@@ -101,7 +101,7 @@ fn select_reasons<'c, 'f, 'a>(faults: &'c [RankedFault<'f, 'a>], ranked: &[Fault
         let is_reason = match candidate.fault.kind {
             FaultKind::Death | FaultKind::State => false,
             _ if index == 0 => true,
-            _ if fault.is_consequence => false,
+            _ if fault.is_consequence || candidate.has_tag(Tag::Interruption) => false,
             FaultKind::Cause => true,
             FaultKind::Symptom => fault.root.scope.has_repair && is_on_further_node,
         };
@@ -290,27 +290,33 @@ impl Context<'_, '_, '_> {
         let is_reported = |ranked: &&RankedFault<'_, '_>| {
             ranked.fault.kind == FaultKind::State && ranked.has_tag(Tag::Bootstrap) && ranked.nodes.contains(id)
         };
+        // The model reports an outage for all of its nodes, also for those that have not waited. Beside a cause, that says nothing.
+        let has_cause = self.reasons().next().is_some();
+        let is_from_own_log = |ranked: &RankedFault<'_, '_>| ranked.fault.root.source == Source::Log;
         let has_waited = self.model.awaits_primary(member.node)
             || last_start.is_some_and(|start| events::has_found_no_primary(self.model, &start.event))
-            || self.failures.iter().any(is_reported);
+            || self.failures.iter().any(|ranked| is_reported(ranked) && (!has_cause || is_from_own_log(ranked)));
         // Members that are still running without quorum wait for the absent ones, and need no bootstrap.
+        // Nor does a frozen server, which may still be primary.
         let has_survivor = self.model.nodes().any(|node| node.present_state() == Some(OperationalState::NonPrimary));
-        if !self.is_cluster_down || !has_waited || has_survivor {
+        let is_frozen = |node: &NodeHistory<'_>| {
+            let has_process = node.live.collection.is_some() && !node.live.is_not_running();
+            has_process && node.present_state() == Some(OperationalState::Unreachable)
+        };
+        if !self.is_cluster_down || !has_waited || has_survivor || self.model.nodes().any(is_frozen) {
             return false;
         }
 
-        // These faults are why there is no primary component, or why this node would not reach one.
-        let is_in_the_way = |ranked: &RankedFault<'_, '_>| {
-            let is_partition = ranked.has_tag(Tag::Departure) && !ranked.has_tag(Tag::Inconsistency);
-            ranked.has_tag(Tag::Bootstrap) || is_partition || ranked.nodes.contains(id)
+        // Whatever else keeps this node out, it needs a primary component. Only the saved view can restore one without help.
+        let runs = member.node.log.map(|log| self.model.server_runs(log));
+        let has_tried_bootstrap = runs.is_some_and(|runs| runs.has_tried_bootstrap && runs.failed_starts > 0);
+        let is_diagnosed = |ranked: &RankedFault<'_, '_>| {
+            let stops_all_members = self.absent.len() > 1 && self.absent.iter().all(|node| ranked.nodes.contains(node));
+            ranked.has_tag(Tag::MissingBootstrap) || stops_all_members
         };
-        let has_failed_bootstrap = |node: &NodeHistory<'_>| {
-            let runs = node.log.map(|log| self.model.server_runs(log));
-            runs.is_some_and(|runs| runs.has_tried_bootstrap && runs.failed_starts > 0)
-        };
-        !self.reasons().filter(|ranked| ranked.fault.kind == FaultKind::Cause).any(is_in_the_way)
+        !has_tried_bootstrap
+            && !self.reasons().any(is_diagnosed)
             && !self.failures.iter().any(|ranked| ranked.has_tag(Tag::WaitsForSavedView))
-            && !self.model.nodes().any(has_failed_bootstrap)
     }
 
     /// Returns whether a member has failed, and nothing says why. A death or a clean shutdown is a reason.

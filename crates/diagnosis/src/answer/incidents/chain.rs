@@ -21,7 +21,7 @@ use super::history::Sources;
 use super::root::{DataHazard, Root, find_trigger};
 use super::{prevention, sentences};
 use crate::answer::explanation::ExplainedEvent;
-use crate::write::description::InconsistencyOrigin;
+use crate::description::InconsistencyOrigin;
 use crate::write::history::log_position;
 
 /// Limits a chain to what fits on a page of a post-mortem. The least important events are left out.
@@ -68,13 +68,13 @@ pub(super) fn add_chain(
     let (events, links) = write_events(sources.effects.model, &links, fault_events);
 
     incident.split_brain |= links.iter().flatten().any(|link| is_split_brain(&link.event));
+    if let Some(hazard) = hazard {
+        (incident.kind, incident.is_split_unproven) = (IncidentKind::Failure, hazard.is_split_unproven);
+    }
     if let Some(root) = Root::choose(incident, &events, hazard, sources) {
         (incident.root, incident.title, incident.cause) = root.write(incident);
         let root_event = match root {
-            Root::Hazard(hazard) => {
-                (incident.kind, incident.is_split_unproven) = (IncidentKind::Failure, hazard.is_split_unproven);
-                links.iter().position(|link| link.is_some_and(|link| hazard.is(&link.event)))
-            }
+            Root::Hazard(hazard, _) => links.iter().position(|link| link.is_some_and(|link| hazard.is(&link.event))),
             Root::Shutdown(_) => None,
             Root::Fault(fault) => events.iter().position(|event| event.diagnosis == Some(fault.rank)),
         };

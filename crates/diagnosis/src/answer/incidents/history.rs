@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use galera_rca_document::change::HostChange;
-use galera_rca_document::data::DataReport;
+use galera_rca_document::data::{DataAnswer, DataReport, DataStatement};
 use galera_rca_document::explanation::Explanation;
 use galera_rca_document::history::ClusterHistory;
 use galera_rca_document::incident::{Incident, IncidentKind, IncidentTotals};
@@ -16,14 +16,14 @@ use super::root::DataHazard;
 use super::totals::totals;
 use super::{ListedIncident, blocked_commits, chain, cluster_outages, incident_of, keep_downtime};
 use crate::answer::data;
+use crate::answer::diagnosis::FaultDetails;
 use crate::answer::explanation::{ExplainedEvent, IncidentEvents};
 use crate::diagnose::effect::ClusterEffects;
-use crate::diagnose::since;
 use crate::group::faults::Fault;
-use crate::inputs::Detail;
-use crate::write::diagnosis::FaultDetails;
+use crate::inputs::{Detail, ReadSummary};
 use crate::write::history::build_history;
 use crate::write::history::view::quorum_losses;
+use galera_rca_document::timestamp::ReportTimestamp;
 
 /// What is decided about an incident before its faults are written.
 pub(crate) struct IncidentOutline<'a> {
@@ -115,7 +115,7 @@ impl IncidentHistory {
             // CAUSE is written from them.
             history.cluster.quorum_losses = quorum_losses(model);
         }
-        since::hide_history(&mut history, sources.verdict, read);
+        hide_history(&mut history, sources.verdict, read);
         history
     }
 
@@ -133,5 +133,24 @@ impl IncidentHistory {
             }
             None => (self.totals, self.other_totals) = totals(table, model, &self.incidents, sources.diagnoses, read),
         }
+    }
+}
+
+/// Removes the history that precedes both the time range and the listed incidents. The losses of data in that period are
+/// removed too, unless a failure is open.
+fn hide_history(history: &mut IncidentHistory, verdict: Verdict, read: ReadSummary) {
+    let Some(since) = read.since.map(ReportTimestamp::from) else { return };
+    let start = history.incidents.iter().filter_map(|incident| incident.from).fold(since, Ord::min);
+    history.cluster.restrict(Some(start), None);
+
+    let Some(report) = history.data.as_mut().filter(|_| verdict != Verdict::Failure) else { return };
+    let is_earlier_loss = |statement: &DataStatement| {
+        matches!(statement.answer, DataAnswer::Lost | DataAnswer::MayBeLost)
+            && statement.evidence.last().and_then(|line| line.at).is_some_and(|at| at < start)
+    };
+    report.statements.retain(|statement| !is_earlier_loss(statement));
+    match report.statements.iter().map(|statement| statement.answer).min() {
+        Some(answer) => report.answer = answer,
+        None => history.data = None,
     }
 }

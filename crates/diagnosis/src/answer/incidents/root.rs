@@ -1,12 +1,14 @@
-//! Decides the root cause of an incident, which is what explains its worst effect: the act that endangered data, or else
-//! the failure that stopped the whole cluster, or else the fault with the highest rank.
+//! Decides the root cause of an incident, which is what explains its worst effect. While a failure is in force, that is the
+//! fault with the highest rank. Afterward, it is the act that endangered data, or else the failure that stopped the whole
+//! cluster, or else again the fault with the highest rank. The headline follows this choice.
 
 use chrono::NaiveDateTime;
-use galera_rca_document::Diagnosis;
 use galera_rca_document::explanation::Absence;
 use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent};
+use galera_rca_document::{Diagnosis, Effect};
 use galera_rca_model::cluster::chain::{ChainEvent, Change, Mechanism};
 use galera_rca_model::cluster::{ClusterModel, Moment};
+use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::sanitize;
 
 use super::history::Sources;
@@ -86,7 +88,8 @@ fn leads_to(formation: &ExplainedEvent<'_>, effect: &ExplainedEvent<'_>) -> bool
 
 /// The root cause of an incident.
 pub(super) enum Root<'a> {
-    Hazard(&'a DataHazard),
+    /// The event, and the rank of the diagnosis that describes it.
+    Hazard(&'a DataHazard, Option<usize>),
     /// Nothing but these clean shutdowns has stopped the cluster. A start that failed later did not cause that.
     Shutdown(&'a [KeyEvent]),
     Fault(&'a Diagnosis),
@@ -100,8 +103,21 @@ impl<'a> Root<'a> {
         hazard: Option<&'a DataHazard>,
         sources: &Sources<'a>,
     ) -> Option<Self> {
-        if let Some(hazard) = hazard {
-            return Some(Self::Hazard(hazard));
+        let ranked = incident.root.and_then(|rank| sources.diagnoses.get(rank - 1));
+        let in_force = ranked.filter(|fault| incident.is_open && fault.effect.is_some());
+        let is_about_hazard = |fault: &Diagnosis| {
+            let is_about_members = fault.tags.iter().any(|tag| matches!(tag, Tag::SplitBrain | Tag::Bootstrap));
+            is_about_members && fault.effect == Some(Effect::DataAtRisk)
+        };
+        match (hazard, in_force) {
+            (Some(hazard), None) => return Some(Self::Hazard(hazard, hazard.diagnosis)),
+            (Some(hazard), Some(fault)) if hazard.diagnosis == Some(fault.rank) => {
+                return Some(Self::Hazard(hazard, hazard.diagnosis));
+            }
+            (Some(hazard), Some(fault)) if hazard.diagnosis.is_none() && is_about_hazard(fault) => {
+                return Some(Self::Hazard(hazard, Some(fault.rank)));
+            }
+            _ => {}
         }
 
         // The ranking has already put the cause of an open incident's worst effect first.
@@ -115,7 +131,15 @@ impl<'a> Root<'a> {
 
         let still_out = incident.outages.iter().filter(|outage| incident.is_open && outage.to.is_none());
         let absences = still_out.filter_map(|outage| sources.explanation.absence_of(&outage.node));
-        let of_outage = outage_cause.and_then(|index| events[index].diagnosis);
+        // The last event before the outage is only the effect of a fault that its node already had.
+        let is_effect_of_ranked = |rank: &usize| {
+            let last = &sources.diagnoses[rank - 1];
+            ranked.is_some_and(|first| {
+                first.began.is_some() && first.began <= last.began && first.nodes().any(|node| last.node.contains(node))
+            })
+        };
+        let of_outage =
+            outage_cause.and_then(|index| events[index].diagnosis).filter(|rank| !is_effect_of_ranked(rank));
         let rank = of_outage.or(incident.root).or_else(|| absences.flat_map(Absence::faults).min())?;
         sources.diagnoses.get(rank - 1).map(Self::Fault)
     }
@@ -123,7 +147,7 @@ impl<'a> Root<'a> {
     /// Returns the rank of the diagnosis, the title and the sentences of the root of an incident that began at `start`.
     pub(super) fn write(&self, incident: &Incident) -> (Option<usize>, String, Option<String>) {
         match self {
-            Self::Hazard(hazard) => (hazard.diagnosis, hazard.title.clone(), Some(hazard.cause.clone())),
+            Self::Hazard(hazard, diagnosis) => (*diagnosis, hazard.title.clone(), Some(hazard.cause.clone())),
             Self::Shutdown(stops) => {
                 let sentences = Vec::from_iter(stops.iter().map(|stop| stop.sentence(incident.from)));
                 (None, "All nodes were shut down".to_owned(), Some(sentences.join(" ")))

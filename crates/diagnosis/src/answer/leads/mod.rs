@@ -17,7 +17,7 @@ use galera_rca_document::explanation::Reason;
 use galera_rca_document::headline::Headline;
 use galera_rca_document::lead::{Lead, LeadKind};
 use galera_rca_document::node_status::Answer;
-use galera_rca_document::{ConfidenceLevel, Diagnosis, Evidence, EvidenceRole, RemedyStep, Source};
+use galera_rca_document::{CheckResult, ConfidenceLevel, Diagnosis, Evidence, EvidenceRole, RemedyStep, Source};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::unusual::UnusualLines;
 use galera_rca_readiness::NodeConfig;
@@ -212,7 +212,9 @@ fn find_failure_with_likely_cause<'a>(
         |tag: &Tag| matches!(tag, Tag::ServerDeath | Tag::Bootstrap | Tag::Inconsistency | Tag::MembersAbsent);
     let is_usual_cause =
         first.source == Source::Log && first.node_known && first.confidence_level != ConfidenceLevel::High;
-    if !is_usual_cause || first.is_obstacle() || first.is_corrected || first.tags.iter().any(is_about_event) {
+    let is_confirmed = first.verified.as_ref().is_some_and(|answer| answer.result == CheckResult::Confirmed);
+    let is_proven = is_confirmed || first.is_obstacle();
+    if !is_usual_cause || is_proven || first.is_corrected || first.tags.iter().any(is_about_event) {
         return None;
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::write::description::InconsistencyOrigin;
+use crate::description::InconsistencyOrigin;
 use galera_rca_document::comparison::{ComparisonScope, Difference, DifferingObject};
 use galera_rca_document::data::{DataAnswer, DataScope, DataStatement};
 use galera_rca_document::node_id::{NodeId, NodeList};
@@ -24,10 +24,11 @@ use super::accounts::EMPTIED_RULE;
 use super::observation::{Blame, Citation, Node, Observation};
 use super::sql::in_container;
 use super::{CompareOptions, Comparison, Disclosure, distinct_nodes};
+use crate::description::{Description, MAX_EVIDENCE_LINES};
 use crate::finding::{Finding, FindingText, ObservedFault, Scope};
 use crate::situation::Situation;
 use crate::write::commands::checks::{CommandTarget, Placeholders};
-use crate::write::description::{Description, MAX_EVIDENCE_LINES, Template};
+use crate::write::template::Template;
 use galera_rca_text::fill::fill_text;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
@@ -211,7 +212,13 @@ impl<'a> ObservationGroup<'a> {
         let scope = Scope {
             effect: (severity >= Severity::Error).then_some(Effect::DataAtRisk),
             is_standing: true,
-            tags: if self.rule.is_result_of_ddl { vec![Tag::Inconsistency] } else { Vec::new() },
+            tags: self
+                .rule
+                .tags
+                .iter()
+                .copied()
+                .chain(self.rule.is_result_of_ddl.then_some(Tag::Inconsistency))
+                .collect(),
             explains: &self.rule.explains,
             difference: self.known_difference(),
             ..Scope::default()
@@ -271,14 +278,10 @@ impl<'a> ObservationGroup<'a> {
     /// Returns the answer about the data if the nodes differ, which their equal positions do not show.
     fn data_statement(&self) -> Option<DataStatement> {
         let is_difference = self.observations.iter().any(|observation| observation.is_difference);
-        (is_difference && self.rule.severity >= Severity::Error).then(|| DataStatement {
-            answer: DataAnswer::MayDiffer,
-            nodes: to_ids(&self.blame.nodes),
-            text: "Data differs between Synced nodes, and an SST would discard the joiner's version.".to_owned(),
-            evidence: Vec::new(),
-            is_current: true,
-            scope: DataScope::LocalChanges,
-        })
+        let text = "Data differs between Synced nodes, and an SST would discard the joiner's version.";
+        let statement = DataStatement::current(DataAnswer::MayDiffer, to_ids(&self.blame.nodes), text.to_owned());
+        (is_difference && self.rule.severity >= Severity::Error)
+            .then_some(DataStatement { scope: DataScope::LocalChanges, ..statement })
     }
 
     fn decision(&self) -> &'static str {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::write::description::{Description, InconsistencyOrigin};
+use crate::description::{Description, InconsistencyOrigin};
 use chrono::{DateTime, TimeDelta};
 use galera_rca_document::data::{DataAnswer, DataStatement};
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -34,8 +34,8 @@ use galera_rca_text::prose::format_name_list;
 use super::{SETTING_CHECK, Sources, absorb, to_ids};
 use crate::check::compare::differences_between;
 use crate::check::{self, CheckFinding, NodeConfig};
+use crate::description::MAX_EVIDENCE_LINES;
 use crate::finding::{Finding, FindingText, ObservedFault};
-use crate::write::description::MAX_EVIDENCE_LINES;
 use crate::write::history::log_position;
 
 /// The confidence that a filter has left out a table, if no line of the backup program shows that.
@@ -395,7 +395,7 @@ impl<'a> OmissionGroup<'_, 'a> {
         };
 
         let (nodes, text) = (to_ids(nodes), sanitize(&text));
-        DataStatement { answer, scope: Default::default(), nodes, text, evidence: Vec::new(), is_current: true }
+        DataStatement::current(answer, nodes, text)
     }
 
     /// Returns a table whose definition is equal on all nodes, although its rows may not be.

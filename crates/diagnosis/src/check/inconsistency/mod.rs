@@ -25,8 +25,8 @@ use galera_rca_text::node_id::NodeId;
 
 use crate::check::compare::{CatalogDifferences, differences_between};
 use crate::check::setting_differences::{Difference, NodeSettings, may_change_definitions};
+use crate::description::Description;
 use crate::finding::{Finding, ObservedFault};
-use crate::write::description::Description;
 
 /// The check whose `explains` lists the rules that report an inconsistency without knowing its origin.
 const SETTING_CHECK: &str = "setting-caused-inconsistency";

@@ -15,8 +15,8 @@ use super::text::{add_origin, list_names};
 use super::{Proof, SETTING_CHECK, Sources, Trace, is_follow_up, to_ids};
 use crate::check::setting_differences::Difference;
 use crate::check::{self, CheckFinding};
+use crate::description::MAX_EVIDENCE_LINES;
 use crate::finding::Finding;
-use crate::write::description::MAX_EVIDENCE_LINES;
 
 /// The data that is at risk although the positions of the nodes are equal.
 pub(super) struct DataRisk<'t> {

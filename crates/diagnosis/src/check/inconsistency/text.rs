@@ -1,6 +1,6 @@
 //! Writes the origin of an inconsistency into its diagnosis: the cause, the events of the chain, and the corrections.
 
-use crate::write::description::{Description, InconsistencyOrigin};
+use crate::description::{Description, InconsistencyOrigin};
 use galera_rca_document::data::DataStatement;
 use galera_rca_document::incident::{EventKind, KeyEvent};
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -300,12 +300,5 @@ fn data_statement(risk: DataRisk<'_>) -> DataStatement {
         }
     };
 
-    DataStatement {
-        answer: risk.answer,
-        scope: Default::default(),
-        nodes: to_ids(&risk.nodes),
-        text: sanitize(&text),
-        evidence: Vec::new(),
-        is_current: true,
-    }
+    DataStatement::current(risk.answer, to_ids(&risk.nodes), sanitize(&text))
 }

@@ -160,7 +160,7 @@ fn cluster_time(seconds: i64, node: &NodeHistory<'_>, log: &Log) -> Option<Naive
 fn of_operations(operations: &[Cited<HostOperation>], to_time: impl Fn(i64) -> Option<NaiveDateTime>) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let (mut booted_at, mut last_manager) = (None, None);
-    for Cited { value: operation, line } in operations {
+    for Cited { value: operation, line } in operations.iter().filter(|cited| !cited.value.is_harmless()) {
         let Some(at) = to_time(operation.time) else { continue };
         let (kind, object) = (kind_of(operation), operation.object.clone());
         let mut actor = Some(operation.user.clone()).filter(|user| !user.is_empty());

@@ -241,6 +241,7 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
         run: run.text,
         condition: condition.as_ref().map(|bound| bound.id.to_owned()),
         safe: definition.class == CommandClass::ReadOnly,
+        is_for_container: !target.primary.platform.is_host(),
         confirms: values.render_text(expected.confirms),
         if_confirmed: values.render_text(expected.if_confirmed),
         refutes: values.render_text(expected.refutes),

@@ -21,7 +21,7 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 
 use super::coverage::describe_lost_tail;
-use super::description::Description;
+use crate::description::Description;
 use crate::finding::{Finding, FindingText, ObservedFault};
 
 /// The lines on which one rule fired.

@@ -890,9 +890,13 @@ impl<'m, 'a> Replay<'m, 'a> {
     /// Records what is lost if the data of a node is discarded while the cluster has `remaining`.
     fn replace_data(&mut self, index: usize, remaining: &Data, cause: LossCause, line: Moment) {
         let standing = self.compare(index, remaining);
+        let reached = self.last_view.map(|view| self.views[view].seqno);
         let node = &mut self.nodes[index];
-        let position = node.data.position().filter(|_| node.data.is_exact()).map(|position| position.seqno);
+        let exact = node.data.position().filter(|_| node.data.is_exact());
+        let position = exact.as_ref().map(|position| position.seqno);
+        let is_old_copy = exact.is_some_and(|own| remaining.has_uuid(own.uuid) && Some(own.seqno) <= reached);
         match standing {
+            Standing::Unique(Divergence { reason: Reason::UnexplainedPosition, .. }) if is_old_copy => {}
             Standing::Unique(divergence) if divergence.writes == Writes::None => {}
             Standing::Unique(Divergence { reason: Reason::AheadOfBootstrap, is_likely: false, .. })
                 if node.data.pieces.is_empty() =>

@@ -11,12 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use galera_rca_log::parse::version::Series;
 use galera_rca_node::configuration::ServerSettings;
 use galera_rca_node::configuration::load::{FileLine, OptionLine};
+use galera_rca_node::configuration::option_file::normalize_option_name;
 use galera_rca_node::configuration::server::{group_series, server_lines};
 use galera_rca_node::configuration::table::{OptionTable, option_tables, tables_for};
 use galera_rca_rules::tables::variable_notes;
 
 use crate::finding::CheckFinding;
-use crate::node_config::NodeConfig;
+use crate::node_config::{NodeConfig, collected_path};
 use crate::repair::Change;
 
 /// Maximum number of lines that are reported. A file with more is probably not an option file.
@@ -159,12 +160,24 @@ fn to_finding(node: &NodeConfig, problems: &[(Series, LineProblem)], release_cou
         .with_text("product", product.unwrap_or_default())
         .with_text("hint", &problem.hint)
         .with_text("choices", &problem.choices)
+        .with_text("same_option", describe_second_line(node, position, correction.as_deref()).unwrap_or_default())
         .with_text("caveat", caveat);
     // With a known series, the server is MariaDB, and an option that it lacks can only be removed.
     let is_absent = product.is_some() || variable_notes().removed.contains_key(&problem.variable);
     let can_remove = is_absent && finding.is_about_unknown_name() && node.series().is_some() && correction.is_none();
     let change = Change::replace_line(node, position, "").filter(|_| can_remove);
     Some(CheckFinding { fix: Vec::from_iter(correction), change, ..finding })
+}
+
+/// Names the other line that sets the option to which the line at `position` would be corrected.
+fn describe_second_line(node: &NodeConfig, position: &FileLine, correction: Option<&str>) -> Option<String> {
+    let name = normalize_option_name(correction?.split('=').next()?.trim());
+    let other = &node.server.get(&name).filter(|other| other.position != *position)?.position;
+    let place = match collected_path(&other.file).unwrap_or(&other.file) {
+        _ if other.file == position.file => format!("Line {}", other.line),
+        file => format!("{file}:{}", other.line),
+    };
+    Some(format!("{place} sets the same option, so keep only one of them."))
 }
 
 /// Formats distinct series in ascending order, as in `10.5, 10.11 or 11.8`.

@@ -77,7 +77,6 @@ pub(super) enum NeighborEntry {
 /// A kind of fault. The first that applies in this order is reported, because it would also cause the later ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum FaultKind {
-    Flapping,
     NoCarrier,
     AddressChanged,
     ConntrackFull,
@@ -86,6 +85,8 @@ pub(super) enum FaultKind {
     StaticNeighbor,
     DuplicateAddress,
     DeadIpv6,
+    /// The counter that shows it has no times, so it yields to the settings above and to a firewall rule.
+    Flapping,
     /// Its pings reach the peers, but theirs do not reach it.
     ReceivesNothing,
     /// The pings of the peers reach it, but its own do not reach them.
@@ -150,6 +151,9 @@ impl Matrix<'_> {
 
         let kind = match &place {
             Place::Hosts(hosts) if kind == FaultKind::Cut => self.kind_of_cut(*hosts.first()?),
+            Place::Hosts(hosts) if kind == FaultKind::NoCarrier && self.hosts[*hosts.first()?].is_flapping => {
+                FaultKind::Flapping
+            }
             _ => kind,
         };
         Some(NetworkFault { kind, place, paths })
@@ -160,10 +164,10 @@ impl Matrix<'_> {
         let mut own_paths = self.paths.iter().filter(|path| path.from == index || path.to == index);
         let is_answering = own_paths.any(|path| answers(path.small_pings) == Some(true));
         Some(match host.ssh {
-            Ssh::Answered if host.is_flapping => FaultKind::Flapping,
             Ssh::Answered if host.lacks_carrier && host.is_failing && !is_answering => FaultKind::NoCarrier,
             Ssh::Answered if host.has_changed_address => FaultKind::AddressChanged,
             Ssh::Answered if host.is_conntrack_full => FaultKind::ConntrackFull,
+            Ssh::Answered if host.is_flapping => FaultKind::Flapping,
             Ssh::Silent if host.is_lost && !is_answering => FaultKind::HostSilent,
             Ssh::Refused if host.is_lost => FaultKind::HostRefusesSsh,
             Ssh::Answered | Ssh::Silent | Ssh::Refused => return None,

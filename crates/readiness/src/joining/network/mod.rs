@@ -36,8 +36,7 @@ pub fn add_network_fault(
     let members = Member::all(nodes, &[], model);
     let observations = Observations::new(&members, unreached, model);
     let Some(fault) = observations.matrix.locate() else { return };
-    if fault.kind >= FaultKind::ReceivesNothing && findings.iter().any(|own| own.condition() == Some("group-port-open"))
-    {
+    if fault.kind >= FaultKind::Flapping && findings.iter().any(|own| own.condition() == Some("group-port-open")) {
         return;
     }
 

@@ -1,6 +1,7 @@
 //! Fills the matrix of observations from the facts of the hosts, and keeps the lines that show each of them.
 
 use chrono::TimeDelta;
+use galera_rca_model::cluster::Outage;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::host_facts::{
@@ -76,7 +77,14 @@ impl<'m, 'a> Observations<'m, 'a> {
             .zip(changes_elsewhere)
             .is_some_and(|(own, others)| own.carrier_changes >= others.saturating_add(MIN_EXTRA_CARRIER_CHANGES));
 
-        let failures = member.history.into_iter().flat_map(|node| &node.outages).filter(|outage| outage.has_failure);
+        // A stop, a kill or a reboot explains its own outage, and a reboot also changes the carrier.
+        let is_loss_of_contact = |outage: &&Outage| {
+            let states = member.history.map_or(&[][..], |node| node.intervals_of(outage));
+            let is_cut_off = |state| matches!(state, OperationalState::NonPrimary | OperationalState::Unreachable);
+            states.first().is_some_and(|first| is_cut_off(first.state))
+                && states.iter().all(|interval| interval.state != OperationalState::Killed)
+        };
+        let failures = member.history.into_iter().flat_map(|node| &node.outages).filter(is_loss_of_contact);
         let is_recent = |at| model.end_time().is_some_and(|end| end - at <= FLAPPING_PERIOD);
         let recent_failures = failures.filter(|outage| outage.start.at.is_some_and(is_recent)).count();
 

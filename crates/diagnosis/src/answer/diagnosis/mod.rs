@@ -1,5 +1,7 @@
 //! Writes each settled fault as a [`Diagnosis`]. All diagnoses are created here, and none changes afterward.
 
+mod fault_text;
+
 use galera_rca_document::check::CheckSpec;
 use galera_rca_document::{
     AlternativeCause, CheckOutcome, CheckResult, ConfidenceLevel, DecidedAlternative, Diagnosis, DiagnosisCheck,
@@ -7,22 +9,23 @@ use galera_rca_document::{
 };
 use galera_rca_readiness::{MissingFact, NodeConfig};
 use galera_rca_rules::command::platform::Platform;
+use galera_rca_rules::schema::Role;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
 
-use super::commands::answers::LogSearches;
-use super::commands::runnable::CommandWriter;
-use super::description::{CauseText, InconsistencyOrigin};
-use super::fault_text::{FaultText, unless_refuted};
-use super::highlight::highlight_matches;
+use self::fault_text::{FaultText, unless_refuted};
 use crate::answer::incidents::root::DataHazard;
+use crate::description::{CauseText, InconsistencyOrigin};
 use crate::diagnose::effect::ClusterEffects;
 use crate::diagnose::unexplained::UNEXPLAINED_CONFIDENCE;
 use crate::finding::Finding;
 use crate::group::faults::Fault;
 use crate::inputs::Detail;
 use crate::situation::Situation;
+use crate::write::commands::answers::LogSearches;
+use crate::write::commands::runnable::CommandWriter;
+use crate::write::highlight::highlight_matches;
 
 /// Only this many top-ranked diagnoses get answers from the logs, because users do not read the checks of the others.
 const MAX_ANSWERED_DIAGNOSES: usize = 8;
@@ -78,8 +81,11 @@ impl<'a> DiagnosisWriter<'a> {
         let FaultText { description: text, symptoms } = FaultText::new(fault);
         let (Finding { observed, .. }, nodes) = (&fault.root, fault.nodes());
 
-        // A rule knows only that there are two primary components, whereas the model shows how the second one began.
-        let formation = hazard.filter(|_| text.tags.contains(&Tag::SplitBrain));
+        // A rule knows only that a node formed a primary component, whereas the model shows how, and what came of it.
+        let is_past_symptom = fault.root.role == Some(Role::Symptom) && !fault.root.is_open();
+        let is_about_formation =
+            text.tags.contains(&Tag::SplitBrain) || (is_past_symptom && text.tags.contains(&Tag::Bootstrap));
+        let formation = hazard.filter(|_| is_about_formation);
         let (title, cause) = match formation {
             Some(formation) => (formation.title.clone(), formation.cause.clone().into()),
             None => (text.title, text.cause),
@@ -97,6 +103,7 @@ impl<'a> DiagnosisWriter<'a> {
             highlight_matches(table, fault.root.rule, &mut evidence);
         }
         let remedies = text.remedy.into_iter();
+        let observer = text.observer.filter(|observer| !nodes.contains(observer));
 
         let diagnosis = Diagnosis {
             rank,
@@ -120,6 +127,7 @@ impl<'a> DiagnosisWriter<'a> {
             crash: text.crash,
             // A known defect only adds to a failure.
             release_advice: text.release_advice.filter(|_| fault.root.severity >= Severity::Error),
+            observer,
             observed_by: observed.observed_by.clone(),
             first_seen: observed.first_seen,
             last_seen: observed.last_seen,

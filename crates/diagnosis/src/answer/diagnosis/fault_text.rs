@@ -9,7 +9,7 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::{NodeId, NodeList};
 use galera_rca_text::prose::format_name_list;
 
-use super::description::{CauseText, Description};
+use crate::description::{CauseText, Description};
 use crate::finding::Finding;
 use crate::group::faults::{CauseSource, Fault};
 

@@ -71,15 +71,23 @@ impl Recovery {
             None => (next_check, None),
         };
 
+        // If a missing or refused bootstrap is the fault, that command is what the reader has come for.
+        let is_about_bootstrap = answer.first().is_some_and(|first| {
+            first.effect.is_some() && first.source == Source::Log && first.tags.contains(&Tag::Bootstrap)
+        });
         let outline = plan.as_ref().and_then(FixOutline::of_plan);
+        let outline = if is_about_bootstrap { outline.map(FixOutline::without_pause) } else { outline };
         let selector = FixSelector { facts, outline, repairs: &repairs, observed };
         let with_own_fix =
             facts.assessment().diagnoses.iter().take(if needs_each_fix { MAX_DIAGNOSES_WITH_FIX } else { 0 });
         let fix_by_rank = with_own_fix.filter_map(|own| Some((own.rank, selector.of_diagnosis(own)?))).collect();
 
+        let fix = selector.of_headline(answer.first());
+        let remedies_in_fix = fix.as_ref().map(|fix| find_remedies_in(fix, facts)).unwrap_or_default();
+
         Self {
-            fix: selector.of_headline(answer.first()),
-            summary: RecoverySummary { fix_by_rank, ..summarize(&repairs, plan.is_some()) },
+            fix,
+            summary: RecoverySummary { fix_by_rank, remedies_in_fix, ..summarize(&repairs, plan.is_some()) },
             bootstrap: bootstrap.map(|advice| unless_plan_objects(advice, plan.as_ref(), &repairs)),
             next_check,
             success_check,
@@ -87,6 +95,22 @@ impl Recovery {
             repairs,
         }
     }
+}
+
+/// Returns the ranks and the indexes of the remedies whose repairs the first screen shows in `fix`.
+fn find_remedies_in(fix: &FixOutline, facts: &Facts<'_>) -> Vec<(usize, usize)> {
+    let shown = || fix.first_items().iter().chain(fix.pause.iter().flat_map(|pause| &pause.outlook));
+    let mut found = Vec::new();
+    for diagnosis in facts.assessment().diagnoses {
+        for (index, remedy) in diagnosis.remedy.iter().enumerate() {
+            let Some(repair) = &remedy.repair else { continue };
+            let mut on_nodes = shown().filter(|item| repair.nodes.iter().all(|node| item.nodes.contains(node)));
+            if on_nodes.any(|item| item.number > 0 && item.changes.contains(&repair.change)) {
+                found.push((diagnosis.rank, index));
+            }
+        }
+    }
+    found
 }
 
 /// Returns `advice`, or the reason for which the plan does not bootstrap its node.

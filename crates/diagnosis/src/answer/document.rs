@@ -8,10 +8,11 @@ use galera_rca_document::{Document, SCHEMA, Source, ToolInfo};
 use galera_rca_plan::Action;
 use galera_rca_rules::tables::StartupOutcome;
 
-use super::causes::{CauseEntry, HeadlineEnding, ListedEvent};
 use crate::answer::causes::Causes;
-use crate::answer::{Answer, Facts, data};
-use crate::planning::Recovery;
+use crate::answer::data::present::PresentData;
+use crate::answer::planning::Recovery;
+use crate::answer::{Answer, Facts};
+use crate::write::causes::{CauseEntry, HeadlineEnding, ListedEvent};
 
 /// Writes the document.
 pub(crate) fn write(answer: Answer<'_>, recovery: Recovery) -> Document {
@@ -19,6 +20,8 @@ pub(crate) fn write(answer: Answer<'_>, recovery: Recovery) -> Document {
     let endings = answer.leads.missing_cause.clone().into_iter().chain(ending).map(HeadlineEnding::write);
     let headline_text = String::from_iter([answer.headline.text.clone()].into_iter().chain(endings));
     let causes = Vec::from_iter(entries.into_iter().map(CauseEntry::write));
+
+    let data = PresentData::new(&answer, &recovery, causes.len() > 1);
 
     let forecasts = answer.facts.situation.startup.iter();
     let startup = forecasts.map(|forecast| with_logged_faults(forecast, &causes, &answer.facts, &recovery)).collect();
@@ -29,7 +32,7 @@ pub(crate) fn write(answer: Answer<'_>, recovery: Recovery) -> Document {
     let Answer { facts, headline, service, leads, missing_logs } = answer;
     let Facts { situation, judgment, mut diagnoses, history, .. } = facts;
     diagnoses.truncate(facts.listed);
-    let (data, incidents) = data::with_plan(history.data, history.incidents, &recovery);
+    let incidents = history.incidents.into_iter().map(|incident| data.complete_incident(incident)).collect();
 
     Document {
         schema: SCHEMA.into(),
@@ -46,8 +49,10 @@ pub(crate) fn write(answer: Answer<'_>, recovery: Recovery) -> Document {
         cluster_outage: situation.cluster_outage,
         serves: service.serves,
         service: service.description,
+        is_service_dated: service.is_dated,
         has_no_reserve: service.has_no_reserve,
-        data,
+        data: history.data.map(|report| data.complete_report(report)),
+        data_summary: Some(data.summary),
         explanation: facts.explanation,
         causes,
         leads: leads.leads,
