@@ -307,7 +307,15 @@ impl Pause {
         };
         // Without a command to show, FIX at least says how the runbook begins.
         let (first, rest) = later.split_at(usize::from(after == 0).min(later.len()));
-        Self { after, outlook: first.iter().chain(rest.iter().filter(is_notable)).cloned().collect() }
+        let mut outlook = first.to_vec();
+        for item in rest.iter().filter(is_notable) {
+            // A collection that skips the steps before it would only produce this plan again.
+            outlook.push(match item.action {
+                Action::Collect => OutlineItem { lines: Vec::new(), command_count: 0, ..item.clone() },
+                _ => item.clone(),
+            });
+        }
+        Self { after, outlook }
     }
 }
 

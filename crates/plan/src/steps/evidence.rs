@@ -334,14 +334,14 @@ impl Steps<'_> {
     /// Collects the evidence of all nodes, because the only log leaves `question` open.
     pub(crate) fn request_evidence(self, question: OpenQuestion) -> Step {
         let (gap, summary) = match question {
-            OpenQuestion::Cause => ("the cause", "Collect all nodes to find the cause, and follow that new plan:"),
+            OpenQuestion::Cause => ("the cause", "Collect all nodes to find the cause, and follow that new plan."),
             OpenQuestion::PrimaryComponent => (
                 "whether a node is Primary, or which one has the highest seqno and must be bootstrapped",
-                "Collect all nodes. The new plan bootstraps only if none is Primary:",
+                "Collect all nodes. The new plan bootstraps only if none is Primary.",
             ),
             OpenQuestion::Data => (
                 "which node has which transactions",
-                "Collect all nodes to compare their data, and follow that new plan:",
+                "Collect all nodes to compare their data, and follow that new plan.",
             ),
         };
 
