@@ -26,7 +26,7 @@ mod verification;
 
 use std::ops::ControlFlow::{self, Continue};
 
-use galera_rca_model::cluster::data_history::Reason;
+use galera_rca_model::cluster::data_history::{Reason, SideId};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::node_id::NodeId;
@@ -37,7 +37,7 @@ pub(crate) use self::evidence::{OpenQuestion, request_for_cause};
 use self::situation::Situation;
 use crate::fault::{OpenFault, RemedyStep};
 use crate::safety::must_stop_arbitrator;
-use crate::state::{ClusterState, Condition, KeepBasis, LastService, Node, Suspicion};
+use crate::state::{ClusterState, Condition, KeepBasis, LastService, Node, Side, Suspicion};
 use crate::steps::Steps;
 use crate::{Action, FixOutline, NodeRole, Outline, Plan, Repairs, Step, Subject, numbering, placeholders, safety};
 
@@ -463,13 +463,18 @@ fn describe_nodes(nodes: &[Node]) -> String {
     let members = Vec::from_iter(nodes.iter().filter(|node| node.condition == Condition::Member));
     let is_on_other_side = |node: &&Node| matches!(node.reason(), Some(Reason::OtherComponent | Reason::OtherUuid));
     let is_split = members.iter().any(is_on_other_side) && members.iter().any(|node| !node.runs_with(members[0]));
+    // A node that has left its own component can have joined the main one by IST.
+    let has_rejoined = |node: &Node| matches!(node.side(), Some(Side::History(SideId::Node(..))));
+    let split = match members.iter().copied().filter(is_on_other_side).all(has_rejoined) {
+        true => "in service, with different data",
+        false => "in separate primary components",
+    };
 
     let mut sentences = Vec::new();
     for (condition, description) in DESCRIPTIONS {
         let ids = Vec::from_iter(nodes.iter().filter(|node| node.condition == condition).map(|node| &node.id));
         if !ids.is_empty() {
-            let description =
-                if condition == Condition::Member && is_split { "in separate primary components" } else { description };
+            let description = if condition == Condition::Member && is_split { split } else { description };
             sentences.push(format!(
                 "{} {} {description}.",
                 format_name_list(&ids),

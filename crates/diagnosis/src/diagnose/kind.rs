@@ -70,8 +70,8 @@ pub(crate) fn independent_faults<'f, 'a>(
     let mut open = Vec::from_iter(faults.iter().enumerate());
     open.retain(|(_, fault)| fault.root.severity >= min_severity && fault.root.is_open() && !fault.is_refuted());
 
-    let causes = Vec::from_iter(open.iter().filter(|(_, fault)| is_cause(fault)).map(|(_, fault)| fault.nodes()));
-    let has_cause = |node: &NodeId| causes.iter().any(|nodes| nodes.contains(node));
+    let causes = open.iter().filter(|(_, fault)| is_cause(fault));
+    let causes = Vec::from_iter(causes.map(|(_, fault)| (fault.nodes(), fault.root.has_tag(Tag::SilentDeath))));
     let unanswered = open.iter().filter(|(_, fault)| fault.root.has_tag(Tag::UnansweredStart));
     let unanswered = Vec::from_iter(unanswered.map(|(_, fault)| fault.nodes()));
 
@@ -83,6 +83,10 @@ pub(crate) fn independent_faults<'f, 'a>(
             && !fault.root.has_tag(Tag::UnansweredStart)
             && unanswered.contains(&fault.nodes())
             && observed.observed_by.iter().all(|observer| !fault.nodes().contains(observer));
+        // A transfer that a death has interrupted is folded under it, so any other one has failed for a reason of its own.
+        let has_cause = |node: &NodeId| {
+            causes.iter().any(|(nodes, is_death)| nodes.contains(node) && !(*is_death && scope.is_transfer))
+        };
         let is_explained = is_consequence && fault.nodes().iter().all(has_cause);
         // Whatever these servers have seen, their own deaths are what the plan must repair.
         let is_outdated =

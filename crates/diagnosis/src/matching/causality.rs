@@ -49,6 +49,7 @@ impl<'a> Causality<'a> {
             && !self.is_earlier_fault(cause, effect)
             && !self.is_earlier_loss_of_member(cause, effect)
             && !self.has_ended_before_death(cause, effect)
+            && !self.is_transfer_after_death(cause, effect)
             && !self.was_cut_off_before(cause, effect)
     }
 
@@ -70,11 +71,26 @@ impl<'a> Causality<'a> {
         cause_began.zip(left_at(effect)).is_some_and(|(cause_began, cut_off)| cause_began - cut_off > CLOCK_SKEW)
     }
 
+    fn is_silent_death(&self, id: RuleMatchId) -> bool {
+        self.table.event_signatures("process-ended").any(|signature| signature.match_id == self.rule_matches[id].rule)
+    }
+
+    /// Returns whether `cause` is a server's silent death, and `effect` is the failed transfer of a later start. That is what
+    /// keeps the node out, and has a cause of its own.
+    fn is_transfer_after_death(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
+        let process = |id: RuleMatchId| self.rule_matches[id].burst(self.model).map(|burst| burst.process);
+        let is_same_log = self.rule_matches[cause].log == self.rule_matches[effect].log;
+        let is_later = is_same_log && process(cause).zip(process(effect)).is_some_and(|(died, later)| died < later);
+        let is_failed_transfer =
+            self.rule(effect).is_some_and(|rule| rule.transfer && rule.severity >= Severity::Error);
+        is_later && is_failed_transfer && self.is_silent_death(cause)
+    }
+
     /// Returns whether `cause` is a server's silent death, and `effect` is a failure of other nodes whose last line was
     /// logged while that server was still running.
     fn has_ended_before_death(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
         let (logs, rule_match) = (self.model.logs(), &self.rule_matches[cause]);
-        if self.table.event_signatures("process-ended").all(|signature| signature.match_id != rule_match.rule) {
+        if !self.is_silent_death(cause) {
             return false;
         }
 

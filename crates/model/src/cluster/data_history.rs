@@ -854,7 +854,16 @@ impl Replay<'_, '_> {
         if has_ranges {
             let mut ranges = main.remove_from(std::mem::take(&mut divergence.ranges));
             // A rollback matters only if the logs show that the component did not continue with those seqnos.
-            ranges.retain(|range| loss.cause != LossCause::Rollback || main.has_branch(range.branch));
+            let is_bootstrapped_behind = |range: &SeqnoRange| {
+                let mut bootstraps = main.pieces.iter().filter_map(|piece| self.branches[piece.branch].point.as_ref());
+                bootstraps.any(|point| {
+                    let is_later = point.node == loss.node && loss.line.is_above(point.line);
+                    is_later && point.seqno.is_some_and(|seqno| seqno <= range.after)
+                })
+            };
+            ranges.retain(|range| {
+                loss.cause != LossCause::Rollback || main.has_branch(range.branch) || is_bootstrapped_behind(range)
+            });
             divergence.writes = match self.count_writes(&ranges) {
                 Writes::Proven { .. } if divergence.writes == Writes::Possible => Writes::Possible,
                 writes => writes,

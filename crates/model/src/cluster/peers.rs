@@ -189,8 +189,9 @@ impl<'m, 'a> ReportReader<'m, 'a> {
     fn sender(&self, logged: &'a str) -> &'a str {
         let is_member = |name: &str| self.members.iter().any(|id| self.model.name_of_id(self.log, id) == Some(name));
         // A message names a member by its `wsrep_node_name`, which it may have got from another node's option file.
+        // If the server of this log shares that name, the message is no news about the other node.
         match self.other_names.iter().find(|(name, node)| *name == logged && is_member(node)) {
-            Some(&(_, node)) if !is_member(logged) => node,
+            Some(&(_, node)) if !is_member(logged) || node == self.log.name() => node,
             _ => logged,
         }
     }

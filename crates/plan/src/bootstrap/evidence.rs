@@ -439,12 +439,18 @@ fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence
 
     let latest_history = own_logs.last().and_then(|&id| model.node_of_log(id));
     let older_data = latest_history.and_then(|history| model.older_data(history));
-    if older_data.is_some_and(|older| older.seqno.is_none()) && !ends_with_recovery {
-        node.position = None;
-        shutdown_position = None;
+    let was_seen_stopped = histories().any(|history| history.live.is_not_running());
+    if let Some(older) = older_data.filter(|_| !ends_with_recovery) {
+        if older.seqno.is_none() || was_seen_stopped {
+            node.position = None;
+            shutdown_position = None;
+        }
+        // `collect` has read the log and the state file of a stopped server together, so the file is not outdated.
+        if was_seen_stopped && older.seqno.is_some() {
+            node.at_least = older.seqno;
+        }
     }
 
-    let was_seen_stopped = histories().any(|history| history.live.is_not_running());
     if was_seen_stopped {
         node.stopped.get_or_insert_with(|| "no server was running when the evidence was collected".to_owned());
     }

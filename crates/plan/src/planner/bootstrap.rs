@@ -92,7 +92,7 @@ impl Planner<'_> {
             let obstacle = format!("{} is the most advanced node, but its data may be wrong.", chosen.id);
             return self.ask_for_source(&obstacle);
         }
-        let had_newer_data = |node: &&Node| node.id != chosen.id && node.is_replaced_data_on(&chosen) == Some(false);
+        let had_newer_data = |node: &&Node| node.is_replaced_data_on(&chosen) == Some(false);
         if state.choices.keep.is_none()
             && let Some(restored) = state.nodes.iter().find(had_newer_data)
         {

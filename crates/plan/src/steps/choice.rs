@@ -7,7 +7,7 @@ use galera_rca_text::prose::format_name_list;
 
 use super::{Advantage, Steps, describe_divergence, rerun_without};
 use crate::fault::DataDifference;
-use crate::state::{Node, Position};
+use crate::state::{Condition, Node, Position};
 use crate::{Action, Outline, Step};
 use galera_rca_text::quote::node_argument;
 
@@ -54,7 +54,7 @@ impl Steps<'_> {
             return COMPARE_UNVERIFIED_DATA.to_owned();
         }
 
-        let warning = warn_against_starts(&format_name_list(&self.nodes_at_risk(sides)));
+        let warning = self.warn_against_joins(sides);
         let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(node.id.name()))));
         let options = options.join(" or ");
         let otherwise = advise_on_foreign_node(sides).map(|advice| format!(" {advice}")).unwrap_or_default();
@@ -69,6 +69,14 @@ impl Steps<'_> {
         nodes.map(|node| node.id.clone()).collect()
     }
 
+    /// Says what would make the nodes at risk join. A server without quorum does so as soon as its network is repaired.
+    fn warn_against_joins(self, sides: &[Node]) -> String {
+        let at_risk = self.nodes_at_risk(sides);
+        let is_cut_off = |node: &Node| at_risk.contains(&node.id) && node.condition == Condition::NonPrimary;
+        let acts = if self.state.nodes.iter().any(is_cut_off) { "reconnect or restart" } else { "start or restart" };
+        format!("Do not {acts} {} yet: an SST would erase unique data.", format_name_list(&at_risk))
+    }
+
     /// Adds to a `choice` between `sides` that the data of `best` is the one to keep, unless a person knows better.
     pub(crate) fn recommend(self, choice: Step, sides: &[Node], best: &Node, advantage: Advantage) -> Step {
         /// The winners of a vote go on committing, so the node that they have expelled does not have everything either.
@@ -78,7 +86,7 @@ impl Steps<'_> {
         let id = &best.id;
         let option = format!("`--keep {}`", node_argument(id.name()));
         let at_risk = format_name_list(&self.nodes_at_risk(sides));
-        let warning = warn_against_starts(&at_risk);
+        let warning = self.warn_against_joins(sides);
 
         let (advice, summary) = match advantage {
             Advantage::HasSkippedChanges if best.is_contested() => (
@@ -212,8 +220,9 @@ impl Steps<'_> {
             }
             None => "Decide whether to continue without its later transactions.".to_owned(),
         };
+        let yet = if best.is_some_and(|best| best.id == *id) { " yet" } else { "" };
         let text = format!(
-            "Do not bootstrap {id}. Its data is older than its log indicates, for example after a restore from a \
+            "Do not bootstrap {id}{yet}. Its data is older than its log indicates, for example after a restore from a \
              snapshot. {question}"
         );
 
@@ -255,10 +264,6 @@ impl Steps<'_> {
 
 const COMPARE_UNVERIFIED_DATA: &str = "Do not restart any node yet. Run `galera-rca compare --rows DB` to find the node with the \
                                        most complete data, and name it with `--keep`.";
-
-fn warn_against_starts(nodes: &str) -> String {
-    format!("Do not start or restart {nodes} yet: an SST would erase unique data.")
-}
 
 /// Says which option keeps the data of `node`, and what to know about that data.
 fn describe_keep_option(node: &Node) -> String {

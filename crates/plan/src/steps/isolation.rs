@@ -23,7 +23,8 @@ impl<'a> Steps<'a> {
 
     pub(crate) fn keep_out(self, node: &Node) -> Step {
         let reason = describe_divergence(node);
-        let text = format!("Do not start or restart the server, because {reason}. An SST would replace its data.");
+        let acts = if node.condition == Condition::NonPrimary { "reconnect or restart" } else { "start or restart" };
+        let text = format!("Do not {acts} the server, because {reason}. An SST would replace its data.");
         Step::new(Isolate, Action::Protect, text).on_node(role_of(node), node)
     }
 

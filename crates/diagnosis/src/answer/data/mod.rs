@@ -107,7 +107,7 @@ impl ReportWriter<'_> {
         statements.extend(harmful);
         statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
         Some(DataReport {
-            answer: history.answer(),
+            answer: statements.iter().map(|statement| statement.answer).fold(history.answer(), Ord::min),
             statements,
             positions,
             missing_fact: name_missing_fact(&history.doubts),
@@ -180,13 +180,33 @@ impl ReportWriter<'_> {
                 divergence.point.iter().map(|point| point.line).chain(nodes.iter().filter_map(|node| node.line));
             statements.push(self.statement(answer, &names, &text, lines, true));
         }
+        if statements.is_empty() {
+            statements.extend(self.risk_of_unseen_fork());
+        }
         statements
+    }
+
+    /// Returns the statement about the members that may have continued another history with their own data.
+    fn risk_of_unseen_fork(&self) -> Option<DataStatement> {
+        let members = self.model.nodes_of(self.cluster).filter(|node| node.is_serving());
+        let names = Vec::from_iter(members.filter(|node| self.model.may_have_joined_fork(node)).map(|node| node.name));
+        let text = format!(
+            "{} joined by IST after a bootstrap that no log shows, and that may have lacked later transactions. Run \
+             `galera-rca compare --rows DB`.",
+            format_name_list(&names)
+        );
+        (!names.is_empty()).then(|| self.statement(DataAnswer::MayDiffer, &names, &text, std::iter::empty(), true))
     }
 
     /// Says what to do about `nodes`, whose data is at risk for this `reason`.
     fn advice_for_risk(&self, answer: DataAnswer, reason: Reason, nodes: &[&NodeData]) -> String {
         let [its, it] = if nodes.len() == 1 { ["its", "it"] } else { ["their", "them"] };
         match (answer, reason) {
+            (DataAnswer::AboutToBeLost, _) if self.are_empty(nodes) => {
+                format!(
+                    "No database is in {its} data directory now, so look for a backup, a save or an unmounted volume."
+                )
+            }
             (DataAnswer::AboutToBeLost, _) => format!("Save {its} data before any start or reconnect."),
             (_, Reason::OtherComponent) if self.have_closed_providers(nodes) => {
                 format!("Save {its} data before you restart {it}.")
@@ -327,7 +347,10 @@ impl ReportWriter<'_> {
         let history = self.history;
         let point = history.bootstraps.last().filter(|_| history.is_running);
         let last_seqno = history.position.as_ref().map_or(-1, |position| position.seqno);
-        let most_advanced = history.nodes.iter().rev().max_by_key(|node| node.exact_seqno());
+        let has_own_files = |data: &&NodeData| {
+            self.model.node(self.cluster, &data.name).is_none_or(|node| self.model.older_data(node).is_none())
+        };
+        let most_advanced = history.nodes.iter().rev().filter(has_own_files).max_by_key(|node| node.exact_seqno());
 
         let text = match point {
             _ if !history.is_running => {
@@ -597,7 +620,9 @@ fn describe_cause_of_loss(names: &[&str], loss: &Loss) -> String {
         }
         LossCause::Sst { .. } => format!("an SST overwrote {it}"),
         LossCause::Removal => "its data directory was initialized again".to_owned(),
-        LossCause::Rollback => "it restarted at a lower seqno, as after a crash without durable commits".to_owned(),
+        LossCause::Rollback => {
+            "it restarted at a lower seqno, as after a restore or a crash without durable commits".to_owned()
+        }
     }
 }
 

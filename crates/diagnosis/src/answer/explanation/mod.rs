@@ -90,20 +90,29 @@ pub(super) fn explain<'a>(
 }
 
 /// Returns the failures that no other fault explains, and that say more than the states and the events of the nodes. A
-/// symptom counts if it ranks first, or if it has a repair and is the most that is known about one of its nodes.
+/// symptom counts if it ranks first, or if it has a repair and is the most that is known about one of its nodes. So does a
+/// failed transfer of a node about which only its death is known, because that does not keep it out.
 fn select_reasons<'c, 'f, 'a>(faults: &'c [RankedFault<'f, 'a>], ranked: &[Fault<'_>]) -> Vec<&'c RankedFault<'f, 'a>> {
-    let (mut reasons, mut covered) = (Vec::new(), BTreeSet::new());
+    let (mut reasons, mut covered, mut only_died) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
     for (index, fault) in independent_faults(ranked, Severity::Error) {
         let candidate = &faults[index];
         let is_on_further_node = candidate.nodes.iter().any(|node| !covered.contains(node));
-        covered.extend(candidate.nodes.iter());
+        let fails_after_death =
+            fault.root.scope.is_transfer && candidate.nodes.iter().any(|node| only_died.contains(node));
+        for node in candidate.nodes.iter() {
+            if covered.insert(node) && fault.kind == FaultKind::Death {
+                only_died.insert(node);
+            } else if fault.kind != FaultKind::Death {
+                only_died.remove(node);
+            }
+        }
 
         let is_reason = match candidate.fault.kind {
             FaultKind::Death | FaultKind::State => false,
             _ if index == 0 => true,
             _ if fault.is_consequence || candidate.has_tag(Tag::Interruption) => false,
             FaultKind::Cause => true,
-            FaultKind::Symptom => fault.root.scope.has_repair && is_on_further_node,
+            FaultKind::Symptom => (fault.root.scope.has_repair && is_on_further_node) || fails_after_death,
         };
         if is_reason {
             reasons.push(candidate);

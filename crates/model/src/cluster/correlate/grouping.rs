@@ -30,6 +30,7 @@ pub(crate) fn group_logs(logs: &mut [&mut Log]) {
         log.cluster = ClusterId::new(cluster);
     }
     correct_copied_names(logs);
+    correct_names_of_unseen_hosts(logs);
     disambiguate_names(logs);
     separate_non_members(logs);
 }
@@ -115,6 +116,27 @@ fn correct_copied_names(logs: &mut [&mut Log]) {
             let latest = log.identity.own_names().last().map(|fact| &fact.value);
             let unique = latest.filter(|latest| others().all(|other| other.name() != *latest));
             logs[index].identity.corrected_name = Some(unique.unwrap_or(&log.stem).clone());
+        }
+    }
+}
+
+/// Names a server after its host if it has logged the name of another listed host, from which there is no log. A step for
+/// that name would be run on the wrong host.
+fn correct_names_of_unseen_hosts(logs: &mut [&mut Log]) {
+    fn host(log: &Log) -> Option<&str> {
+        if log.is_collected { Some(&log.stem) } else { envelope_host(log) }
+    }
+
+    for index in 0..logs.len() {
+        let log = &logs[index];
+        let own_name = log.identity.own_name().filter(|_| log.assigned_name.is_none() && !log.is_arbitrator());
+        let (Some(name), Some(own_host)) = (own_name, host(log)) else { continue };
+
+        let peers = log.facts.get(LogFact::ClusterAddress).unwrap_or_default();
+        let is_listed = |wanted: &str| peers.split(',').any(|peer| short_host(host_of(peer)) == short_host(wanted));
+        let is_seen = logs.iter().filter_map(|other| host(other)).any(|host| short_host(host) == short_host(name));
+        if is_listed(name) && is_listed(own_host) && !is_seen {
+            logs[index].identity.corrected_name = Some(own_host.to_owned());
         }
     }
 }
