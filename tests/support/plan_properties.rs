@@ -27,8 +27,7 @@ static STARTS_SERVER: LazyLock<Regex> =
 static GUARDED_START: LazyLock<Regex> =
     LazyLock::new(|| compile(r"(check --before-restart|grastate\.dat).* && .*((re)?start |pcs resource clear)"));
 static REMOVES_DATA: LazyLock<Regex> = LazyLock::new(|| compile(r"-exec (rm|mv) |-type f [^&]* -delete"));
-static REQUIRES_STOP: LazyLock<Regex> =
-    LazyLock::new(|| compile(r"pgrep|\.State\.Status|\.state\.running|sleep-forever &&"));
+static REQUIRES_STOP: LazyLock<Regex> = LazyLock::new(|| compile(r"pgrep|\.State\.Status|\.state\.running"));
 static INSTALLS_PACKAGE: LazyLock<Regex> = LazyLock::new(|| compile(r"(apt-get|apt|dnf|yum|zypper) (-\S+ )*install"));
 static KEEPS_SERVER: LazyLock<Regex> = LazyLock::new(|| compile(r"apt-get -s .*-server' \|\| refuse .* install "));
 /// What a command can do that harms the wrong node, and the refusal that must precede it.
@@ -37,14 +36,14 @@ static GUARDED_CHANGES: LazyLock<[(Regex, Regex); 3]> = LazyLock::new(|| {
         (r"(?i)wsrep_on ?= ?(OFF|0)", "refuse 'the server must be out of service"),
         (r"pc[._]bootstrap ?=", r"(?s)refuse 'the server must be non-Primary|grep -cwE '?non-Primary.*grep -qx \d &&"),
         (
-            r#"safe_to_bootstrap: 1/|galera_new_cluster|mysql@bootstrap|[' ]wsrep_new_cluster[' ]|"--wsrep-new-cluster"|-bootstrap -v true"#,
-            r"refuse 'the server must be stopped|grep -qxE 'inactive\|failed\|unknown' &&|\{ pgrep -ax [^}]*test \$\? = 1; \} &&",
+            r#"safe_to_bootstrap: 1/|galera_new_cluster|start mysql@bootstrap|[' ]wsrep_new_cluster[' ]|"--wsrep-new-cluster"|-bootstrap -v true"#,
+            r"refuse 'the server must be stopped|grep -(qxE 'inactive\|failed\|unknown'|cxE 'inactive\|failed\|unknown' \| grep -qx 2) &&|\{ pgrep -ax [^}]*test \$\? = 1; \} &&",
         ),
     ]
     .map(|(change, guard)| (compile(change), compile(guard)))
 });
 static STEP_NUMBER: LazyLock<Regex> = LazyLock::new(|| compile(r"\n\n {10}\d+a?\. |\nSTEPS"));
-static LONG_PATH: LazyLock<Regex> = LazyLock::new(|| compile(r"/[-\w./]{60}"));
+static LONG_PATH: LazyLock<Regex> = LazyLock::new(|| compile(r"/[-\w./]{60}|^TCP:\S+\.svc\.\S+$"));
 static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| compile(r"<([a-z_0-9]+)>"));
 static INNER_SCRIPT: LazyLock<Regex> = LazyLock::new(|| compile("sh -c '[^']*'"));
 static VARIABLE: LazyLock<Regex> = LazyLock::new(|| compile(r"\$\{?([a-z_]+)"));
@@ -109,7 +108,7 @@ fn violations_after_sst(plan: &Plan) -> Vec<String> {
     cleared.filter(|node| !is_compared(node)).map(|node| format!("the tables of {node} are not compared")).collect()
 }
 
-/// Checks that the runbook has the numbers of FIX, and that only a path or an option line makes a line too long.
+/// Checks that the runbook has the numbers of FIX, and that only a path, the address of a pod or an option line makes a line too long.
 fn violations_of_text(plan: &Plan) -> Vec<String> {
     let mut text = Vec::new();
     runbook::write_text(&mut text, Some(plan), TextOptions { width: 80, color: false }).expect("in memory");

@@ -84,6 +84,8 @@ keyword_enum! {
         MysqlLines,
         /// Present if the log has lines of a container's entrypoint.
         EntrypointLines,
+        /// Present if the log has a path or the banner of Bitnami's image.
+        BitnamiLines,
         /// Present if the log begins with a command that has `--wsrep-new-cluster`. An entrypoint prints its command if
         /// it rejects the options.
         BootstrapCommand,
@@ -150,6 +152,8 @@ const MARKER_FACTS: &[(&str, LogFact)] = &[
     ("] [Entrypoint]", LogFact::EntrypointLines),
     (" --wsrep-new-cluster --", LogFact::BootstrapCommand),
     (" INFO  ==> ", LogFact::EntrypointLines),
+    ("/bitnami/mariadb/", LogFact::BitnamiLines),
+    ("Bitnami mariadb-galera", LogFact::BitnamiLines),
 ];
 
 /// Number of lines at the start of a file that are searched for markers.

@@ -44,6 +44,7 @@ pub mod membership;
 pub mod mixed;
 pub mod platform;
 pub mod process;
+pub mod product;
 pub mod quorum_log;
 pub mod recent;
 mod refusals;

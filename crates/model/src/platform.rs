@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::facts::LogFact;
 use crate::log::{Log, LogFileStats};
+use crate::product::product_of_log;
 use galera_rca_log::format::LogFormat;
 use galera_rca_node::container::{
     ComposeService, Container, Engine, EngineContainer, MountSource, OperatorKind, Pod, Runtime,
@@ -16,6 +17,7 @@ use galera_rca_node::supervision::{PacemakerResource, Supervision};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::deployment::kolla;
+use galera_rca_rules::tables::maintenance::Product;
 use galera_rca_rules::tables::platform::Manager;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
@@ -170,7 +172,8 @@ pub fn platform_of_container<'a>(
         }
         Runtime::Engine(engine) => Platform {
             supervisor: Supervisor::Docker,
-            manager: inferred.manager.filter(|manager| *manager == Manager::BitnamiImage),
+            manager: (container.is_of_bitnami() || inferred.manager == Some(Manager::BitnamiImage))
+                .then_some(Manager::BitnamiImage),
             is_remote: engine.host.is_some(),
             ssh_login: ssh_login(engine),
             needs_sudo: engine.host.as_ref().is_some_and(|host| host.needs_sudo),
@@ -200,6 +203,8 @@ fn platform_of_pod(container: &Container, pod: &Pod, common: Platform) -> Platfo
         OperatorKind::MariadbOperator => Manager::MariadbOperator,
         OperatorKind::Percona => Manager::PerconaOperator,
         OperatorKind::Bitnami => Manager::BitnamiChart,
+        OperatorKind::Openstack => Manager::OpenstackOperator,
+        OperatorKind::Other => Manager::UnknownOwner,
     });
     let set = pod.stateful_set.as_ref();
     let is_in_template = set.is_some_and(|set| set.template_bootstrap_flag.is_some());
@@ -313,7 +318,7 @@ fn chosen_platform(log: &Log, choice: PlatformChoice) -> Platform {
 fn infer_platform(log: &Log, supervisor: Option<Supervisor>) -> Platform {
     let common = Platform {
         is_assumed: true,
-        is_mysql: is_mysql(log),
+        is_mysql: product_of_log(log).is_some_and(Product::is_mysql),
         is_arbitrator: log.is_arbitrator(),
         ..Platform::default()
     };
@@ -361,19 +366,10 @@ fn infer_pod_platform(log: &Log, file: &LogFileStats, common: Platform) -> Platf
     Platform { manager, resource, ..platform }
 }
 
-/// Returns whether the server of a log is based on MySQL, judging by its version or else by the format of its lines.
-fn is_mysql(log: &Log) -> bool {
-    match log.facts.get(LogFact::ServerVersion) {
-        Some(version) => {
-            !version.contains("MariaDB") && ["5.", "8.", "9."].iter().any(|series| version.starts_with(series))
-        }
-        None => log.facts.get(LogFact::MysqlLines).is_some(),
-    }
-}
-
-/// Returns whether the server of a log keeps its state in the directory of a Bitnami image.
+/// Returns whether a log has a path or the banner of Bitnami's image.
 fn is_bitnami(log: &Log) -> bool {
-    log.facts.get(LogFact::StateDir).is_some_and(|directory| directory.starts_with("/bitnami/"))
+    let mut paths = [LogFact::StateDir, LogFact::Provider].into_iter().filter_map(|fact| log.facts.get(fact));
+    log.facts.get(LogFact::BitnamiLines).is_some() || paths.any(|path| path.contains("/bitnami/"))
 }
 
 /// Recognizes an operator by the names that it gives to the cluster and its pods. Also returns its custom resource.
@@ -414,7 +410,8 @@ fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
     let is_in_container = file.container.is_some()
         || layout::container_from_path(&file.path).is_some()
         || has_format(&[LogFormat::DockerJson, LogFormat::ContainerPrefix])
-        || log.facts.get(LogFact::EntrypointLines).is_some();
+        || log.facts.get(LogFact::EntrypointLines).is_some()
+        || is_bitnami(log);
 
     if file.is_from_pod
         || has_service

@@ -114,9 +114,14 @@ impl Catalog {
         if name.is_empty() { &self.input } else { name }
     }
 
+    /// Returns whether the global `wsrep_on` is enabled. PXC has none, and replicates whenever it has a provider.
+    pub fn is_wsrep_on(&self) -> bool {
+        self.is_on("wsrep_on") || (self.value("wsrep_on").is_empty() && !self.value("wsrep_cluster_status").is_empty())
+    }
+
     /// Returns whether the node replicates its writes and applies those of the primary component.
     pub fn is_replicating(&self) -> bool {
-        self.is_on("wsrep_on") && self.is_on("wsrep_ready") && self.value("wsrep_cluster_status") == "Primary"
+        self.is_wsrep_on() && self.is_on("wsrep_ready") && self.value("wsrep_cluster_status") == "Primary"
     }
 
     /// Returns the seqno at which `gtid_binlog_pos` was read, or `None` if a write-set was committed meanwhile.

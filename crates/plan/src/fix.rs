@@ -620,7 +620,8 @@ impl Operation<'_> {
         let is_manual =
             matches!(step.change(), Some(Change::Manual { .. })) && step.precondition != Precondition::NodeStopped;
         let is_in_order = form == Form::Commands || self.is_first_change;
-        let is_repair = matches!(step.action, Action::Fix | Action::ReloadTls | Action::StopWrites);
+        let is_repair = matches!(step.action, Action::Fix | Action::ReloadTls | Action::StopWrites)
+            || step.subject == Some(Subject::BootstrapByOwner);
         // An edit is shown as its diff, and a package command needs the branches of the runbook.
         let is_short = step.run.len() <= MAX_REPAIR_COMMANDS && step.run.concat().len() <= MAX_REPAIR_BYTES;
         let is_plain =

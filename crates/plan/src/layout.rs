@@ -5,6 +5,7 @@ use std::path::{Component, Path};
 
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
+use galera_rca_model::platform::detect_platform;
 use galera_rca_node::catalog::Catalog;
 use galera_rca_node::configuration::server::parse_bool;
 use galera_rca_node::host_facts::{FactList, linked_table_name};
@@ -203,7 +204,8 @@ impl DataLayout {
     }
 }
 
-/// Returns the data directory according to the options, or else to the log, or else to `collect`.
+/// Returns the data directory according to the options, or else to the log, or else to `collect`, or else that of
+/// the image.
 fn find_datadir(
     log: &Log,
     options: ServerOptions<'_>,
@@ -217,7 +219,8 @@ fn find_datadir(
     let engine_home = options.value("innodb_data_home_dir").and_then(usable_directory);
     let logged = log.facts.get(LogFact::TableDir).filter(|directory| usable_directory(directory) != engine_home);
 
-    options.value("datadir").or(logged).or(collected).and_then(usable_directory)
+    let of_image = || detect_platform(log).manager_table()?.datadir.as_deref();
+    options.value("datadir").or(logged).or(collected).or_else(of_image).and_then(usable_directory)
 }
 
 fn listed_values(list: &FactList<String>) -> Vec<String> {

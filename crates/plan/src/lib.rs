@@ -257,6 +257,10 @@ pub enum Subject {
     Tables,
     /// What the only log cannot show, and a collection from all nodes can.
     Evidence,
+    /// The start of a pod that its operator or chart will make.
+    RestartByOwner,
+    /// The bootstrap of a pod that its operator would make.
+    BootstrapByOwner,
 }
 
 /// How FIX shows a step.

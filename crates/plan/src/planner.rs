@@ -14,6 +14,7 @@ mod fixes;
 mod isolation;
 mod manual_bootstrap;
 mod obstacles;
+mod owner;
 mod packages;
 mod platform;
 mod quorum;
@@ -159,11 +160,10 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
         _ => None,
     };
 
-    planner.isolate();
-    planner.check_layouts();
-    planner.dump_nodes();
-    if planner.repair_and_restore_service(&repairs.inspections).is_continue() && planner.rejoin().is_continue() {
-        planner.complete_recovery();
+    if planner.steps.platform().has_owner() {
+        planner.recover_with_owner(&repairs.inspections);
+    } else {
+        planner.recover(&repairs.inspections);
     }
     planner.respect_manager(presumed_primary.as_ref());
 
@@ -245,6 +245,16 @@ impl<'a> Planner<'a> {
         }
     }
 
+    /// Plans the whole recovery of a cluster whose servers a person operates.
+    fn recover(&mut self, inspections: &[RemedyStep]) {
+        self.isolate();
+        self.check_layouts();
+        self.dump_nodes();
+        if self.repair_and_restore_service(inspections).is_continue() && self.rejoin().is_continue() {
+            self.complete_recovery();
+        }
+    }
+
     /// Confirms and repairs the faults, and restores the primary component. Ends the plan if that is not possible yet.
     fn repair_and_restore_service(&mut self, inspections: &[RemedyStep]) -> ControlFlow<()> {
         // Service comes first, so whatever its return does not need waits until the cluster runs again.
@@ -320,7 +330,7 @@ impl<'a> Planner<'a> {
 
         let complete = |planned| {
             let repaired = tls::repair_together(repairs, obstacles::remove_before_starts(repairs, planned));
-            packages::protect_members(&repairs.state, repaired)
+            owner::without_changes_to_pods(&repairs.state, packages::protect_members(&repairs.state, repaired))
         };
         let steps = failed_starts::examine_before_repeating(repairs, complete(self.planned));
         let continuation = manual_bootstrap::own_steps(complete(self.manual_bootstrap), &steps);

@@ -287,7 +287,12 @@ impl Shell {
     /// unless a manager made that one.
     pub(crate) fn may_have_bootstrap_flag(&self) -> bool {
         let platform = &self.host.platform;
-        !self.is_host() && platform.manager.is_none() && platform.has_bootstrap_flag.unwrap_or(self.has_tried_bootstrap)
+        // Such an entrypoint empties the cluster address in the option file that it writes.
+        let has_generated_setting = platform.forced_bootstrap().is_some() && !self.host.bootstrap_settings.is_empty();
+        let is_set_by_user = platform.manager.is_none() || platform.forced_bootstrap().is_some();
+        !self.is_host()
+            && is_set_by_user
+            && (has_generated_setting || platform.has_bootstrap_flag.unwrap_or(self.has_tried_bootstrap))
     }
 
     /// Returns the settings that make every start a bootstrap.

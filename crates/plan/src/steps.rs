@@ -7,6 +7,7 @@ mod choice;
 mod deployment;
 mod evidence;
 mod isolation;
+mod owner;
 mod packages;
 mod platform;
 mod positions;

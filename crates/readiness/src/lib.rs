@@ -26,6 +26,7 @@ mod hidden;
 pub mod joining;
 mod last_start;
 mod node_config;
+pub mod product;
 pub mod repair;
 pub mod setting_line;
 pub mod tls;

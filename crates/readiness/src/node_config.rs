@@ -10,8 +10,10 @@ use galera_rca_node::configuration::table::{OptionKind, OptionTable, tables_for}
 use galera_rca_node::configuration::{Configuration, ProviderOptionSet, ServerSetting, ServerSettings};
 use galera_rca_node::host_facts::HostFacts;
 use galera_rca_node::layout::{NODE_DIR_SUFFIX, is_safe_host_name};
+use galera_rca_rules::tables::maintenance::Product;
 use galera_rca_text::node_id::NodeId;
 
+use crate::product::product_of_files;
 use crate::tls::TlsFile;
 use crate::tls::settings::Encryption;
 
@@ -28,6 +30,8 @@ pub struct NodeConfig {
     pub configuration: Configuration,
     /// The server's release series, such as `10.11`, which determines the option groups that it reads.
     pub version: Option<String>,
+    /// The server, if its version or its files show it.
+    pub product: Option<Product>,
     /// The server variables that are in effect.
     pub server: ServerSettings,
     /// The parsed `wsrep_provider_options`.
@@ -74,11 +78,13 @@ impl NodeConfig {
         let name = given_name.or(server.value("wsrep_node_name")).unwrap_or("this node").to_owned();
         let provider = ProviderOptionSet::parse(server.value("wsrep_provider_options").unwrap_or_default());
         let cluster = ClusterAddress::parse(server.value("wsrep_cluster_address").unwrap_or_default());
+        let product = product_of_files(&configuration, &server, version.and_then(|version| version.parse().ok()));
         let version = version.map(str::to_owned);
         Self {
             name,
             configuration,
             version,
+            product,
             server,
             provider,
             cluster,
@@ -91,7 +97,13 @@ impl NodeConfig {
     /// Returns the same node with other option files.
     pub(crate) fn with_configuration(&self, configuration: Configuration) -> Self {
         let changed = Self::new(Some(&self.name), configuration, self.version.as_deref());
-        Self { is_local: self.is_local, is_restarting: self.is_restarting, host: Arc::clone(&self.host), ..changed }
+        Self {
+            product: self.product,
+            is_local: self.is_local,
+            is_restarting: self.is_restarting,
+            host: Arc::clone(&self.host),
+            ..changed
+        }
     }
 
     /// Returns the node as it would be if the server read the file and the group that have its cluster address.
@@ -144,9 +156,19 @@ impl NodeConfig {
         })
     }
 
-    /// Returns whether `wsrep_on` is enabled. An unset or invalid value counts as off.
+    /// Returns the product, if it is known and is not MariaDB.
+    pub fn other_product(&self) -> Option<Product> {
+        self.product.filter(|product| product.is_mysql())
+    }
+
+    /// Returns whether `wsrep_on` is enabled. An invalid value counts as off, and only MariaDB has that as its default.
+    /// PXC has no such option.
     pub fn is_wsrep_on(&self) -> bool {
-        self.server.is_on("wsrep_on")
+        match self.product {
+            Some(Product::Pxc) => true,
+            Some(Product::MysqlWsrep) if self.server.get("wsrep_on").is_none() => true,
+            _ => self.server.is_on("wsrep_on"),
+        }
     }
 
     /// Returns the id by which findings refer to the node.

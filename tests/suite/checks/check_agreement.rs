@@ -104,7 +104,7 @@ fn a_series_without_a_table_uses_its_neighbors() {
         ("+wsrep_replicate_myisam = OFF", "10.6", Some(StartupOutcome::MayNotStart)),
         ("+wsrep_replicate_myisam = OFF", "11.4", Some(StartupOutcome::DoesNotStart)),
         ("+a_future_variable = 1", "12.1", Some(StartupOutcome::MayNotStart)),
-        ("+pxc_strict_mode = ENFORCING", "8.0", None),
+        ("+pxc_strict_mode = ENFORCING", "8.0", Some(StartupOutcome::Joins)),
     ] {
         let document = check_text(&edited_base(&[line]), Some(series));
         assert_eq!(document.startup.first().map(|forecast| forecast.outcome), outcome, "{line} on {series}");

@@ -7,6 +7,7 @@ mod check_destination;
 mod check_status;
 mod check_tls;
 mod conditions;
+mod products;
 mod readiness;
 mod trust_table;
 mod upgrade;

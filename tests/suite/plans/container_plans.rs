@@ -221,13 +221,19 @@ fn operators_and_charts_get_their_own_procedures() {
         assert_phrases(&transcript(&steps), &["we have not tested", procedure], &[]);
         assert!(steps.iter().all(|step| !step.action.is_change()), "{}", transcript(&steps));
     }
-    let rebuild = |manager| plan_for_pods([Member, Member, Detached], &managed(manager));
-    assert_phrases(
-        &transcript(&rebuild(Manager::MariadbOperator)),
-        &[r#""suspend":true"#, "set image", r#""suspend":false"#],
-        &[],
-    );
-    assert_phrases(&transcript(&rebuild(Manager::PerconaOperator)), &["Do not pause", "touch", "tar -C", "rm -f"], &[]);
+
+    let known = [Manager::MariadbOperator, Manager::PerconaOperator, Manager::BitnamiChart, Manager::OpenstackOperator];
+    for manager in known.into_iter().chain([Manager::UnknownOwner]) {
+        for conditions in [[Member, Member, Detached], [Member, Member, Down], [Down; 3]] {
+            let steps = plan_for_pods(conditions, &managed(manager));
+            let text = transcript(&steps);
+            assert!(steps.iter().all(|step| !step.action.is_change()), "{text}");
+            assert_phrases(&text, &[], &["set image", "kubectl scale", "patch statefulset"]);
+            let first = &steps[1].text;
+            assert_eq!(first.contains("snapshot of the data volume"), conditions.contains(&Member), "{text}");
+            assert_eq!(first.contains("liveness probe"), conditions.contains(&Detached), "{text}");
+        }
+    }
 }
 
 #[test]

@@ -21,7 +21,7 @@ use galera_rca_rules::tag::Tag;
 
 use super::{Answer, Facts};
 use crate::answer::planning::Recovery;
-use crate::diagnose::kind::FaultKind;
+use crate::group::faults::FaultKind;
 use crate::write::causes::{CauseEntry, EventMeaning, HeadlineEnding, IdlePacemaker, ListedEvent, Statement};
 
 /// The most events that the screen shows.

@@ -8,8 +8,8 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 
 use super::Facts;
-use crate::diagnose::kind::{FaultKind, independent_faults, is_cause};
-use crate::group::faults::Fault;
+use crate::diagnose::kind::{independent_faults, is_cause};
+use crate::group::faults::{Fault, FaultKind};
 
 /// Returns the faults that a plan repairs, in rank order. They have no checks, and are not yet placed on a cluster.
 pub(crate) fn faults_to_repair(facts: &Facts<'_>) -> Vec<OpenFault> {

@@ -15,6 +15,7 @@ use galera_rca_node::container::{
 };
 
 use super::{CheckFinding, NodeConfig};
+use galera_rca_rules::tables::config_check;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
@@ -66,7 +67,18 @@ pub(super) fn failures(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
         findings.extend(finding.map(|finding| CheckFinding { prevents_start: true, ..finding }));
     }
     findings.extend(missing_pods(&members));
+    findings.extend(pods_without_servers(&members));
     findings
+}
+
+/// Reports the containers that run although all servers were shut down. Their entrypoints wait for an operator.
+fn pods_without_servers(members: &[Member<'_>]) -> Option<CheckFinding> {
+    let is_stopped = |member: &Member<'_>| member.node.present_state() == Some(OperationalState::Stopped);
+    let finding = finding_for("pods-wait-for-operator", members, |member| {
+        let is_waiting = member.has_owner() && member.container.state == ContainerState::Running;
+        is_waiting.then_some(&member.container.state_line)
+    });
+    finding.filter(|_| members.iter().all(is_stopped)).map(|finding| CheckFinding { prevents_start: true, ..finding })
 }
 
 /// The command that changes the memory limit in the template of a StatefulSet.
@@ -171,14 +183,31 @@ pub(super) fn unread_logs(model: &ClusterModel<'_>) -> Option<MissingEvidence> {
     })
 }
 
+/// Removes the findings about the cluster address of pods whose owner supplies it at each start.
+pub(super) fn remove_generated_settings(findings: &mut Vec<CheckFinding>, model: &ClusterModel<'_>) {
+    for member in members(model).iter().filter(|member| member.has_owner()) {
+        // An archive of 0.9.0 lacks the script of Bitnami's chart, so only the empty address shows a forced bootstrap.
+        let may_be_forced = member.container.is_of_bitnami() && member.container.bootstrap_flag.is_none();
+        let is_about_address = |finding: &CheckFinding| {
+            let fails = config_check(finding.check_id).and_then(|check| check.fails.as_deref());
+            fails == Some("cluster-address") || (finding.check_id == "cluster-address-empty" && !may_be_forced)
+        };
+        findings.retain(|finding| !(finding.node.contains(&member.node.id()) && is_about_address(finding)));
+    }
+}
+
 /// Returns the risks in the commands, mounts and probes. `configurations` supply the data directories.
 pub(super) fn risks(model: &ClusterModel<'_>, configurations: &[NodeConfig]) -> Vec<CheckFinding> {
     let members = members(model);
     let mut findings = shared_volumes(&members, configurations);
-    findings.extend(finding_for("container-bootstrap-flag", &members, |member| {
-        let in_template = || member.container.pod()?.stateful_set.as_ref()?.template_bootstrap_flag.as_ref();
-        member.container.bootstrap_flag.as_ref().or_else(in_template).filter(|_| !member.container.is_of_kolla())
-    }));
+    for (check, is_bitnami) in [("container-bootstrap-flag", false), ("bitnami-bootstrap-forced", true)] {
+        findings.extend(finding_for(check, &members, |member| {
+            let container = member.container;
+            let in_template = || container.pod()?.stateful_set.as_ref()?.template_bootstrap_flag.as_ref();
+            let is_selected = !container.is_of_kolla() && container.is_of_bitnami() == is_bitnami;
+            container.bootstrap_flag.as_ref().or_else(in_template).filter(|_| is_selected)
+        }));
+    }
 
     let leftover = finding_for("kolla-recovery-interrupted", &members, |member| {
         member.container.bootstrap_flag.as_ref().filter(|_| member.container.is_of_kolla())
@@ -273,6 +302,10 @@ fn shared_volume<'a>(volume: &str, users: &[(Member<'a>, &'a Mount)]) -> Option<
 }
 
 impl Member<'_> {
+    fn has_owner(self) -> bool {
+        self.container.pod().is_some_and(|pod| pod.operator.is_some())
+    }
+
     fn is_in_service(self) -> bool {
         self.node.present_state().is_some_and(OperationalState::is_available)
     }
@@ -286,7 +319,11 @@ impl Member<'_> {
     fn may_recover_position(self) -> bool {
         let Container { entrypoint, args, .. } = self.container;
         let is_prepared = self.container.pod().is_some_and(|pod| {
-            pod.operator.as_ref().map_or(pod.has_init_containers, |operator| operator.kind != OperatorKind::Bitnami)
+            pod.operator.as_ref().map_or(pod.has_init_containers, |operator| match operator.kind {
+                OperatorKind::Bitnami => false,
+                OperatorKind::Other => pod.has_init_containers,
+                _ => true,
+            })
         });
         let has_recovered = self.log.is_some_and(Log::has_recovered_position);
         is_prepared || has_recovered || entrypoint.iter().chain(args).any(|word| recovers_position(word))

@@ -8,6 +8,7 @@ use galera_rca_log::parse::version::Series;
 use galera_rca_node::configuration::table::{OptionTable, tables_for};
 use galera_rca_readiness::Stage;
 use galera_rca_readiness::joining::unchecked_facts;
+use galera_rca_rules::tables::maintenance::Product;
 use galera_rca_rules::tables::{ConfigCheck, StartupOutcome, config_check};
 
 use super::{CheckFinding, NodeConfig};
@@ -23,6 +24,8 @@ struct Decision<'a> {
     reason: Option<(&'a CheckFinding, &'static ConfigCheck)>,
     /// The release series of the node, if it is known.
     series: Option<Series>,
+    /// The product, if it is not the one that the tables describe.
+    other_product: Option<Product>,
     /// The option tables against which the node was checked.
     tables: &'static [OptionTable],
     unchecked: Unchecked,
@@ -33,6 +36,8 @@ struct Decision<'a> {
 enum Verdict {
     /// The node joins, and the checks have also covered what was collected from its host.
     NoObstacleFound,
+    /// The node joins as far as the checks know its product.
+    NoObstacleInClusterSettings,
     /// The node does not join, but only its state transfer fails.
     GetsNoState,
     Plain(StartupOutcome),
@@ -50,7 +55,7 @@ enum Unchecked {
 
 /// Returns the forecast for one of `nodes`. `findings` may include those of other nodes.
 ///
-/// Returns `None` if the server is not MariaDB, or if the Galera settings may be in a file that was not provided.
+/// Returns `None` if the Galera settings may be in a file that was not provided.
 pub(crate) fn forecast(node: &NodeConfig, nodes: &[NodeConfig], findings: &[CheckFinding]) -> Option<StartupForecast> {
     let decision = decide(node, nodes, findings)?;
     Some(StartupForecast {
@@ -68,11 +73,13 @@ fn decide<'a>(node: &'a NodeConfig, nodes: &[NodeConfig], findings: &'a [CheckFi
     let tables = tables_for(series);
     let (outcome, finding) = worst_outcome(node, findings);
     let has_all_files = node.configuration.not_provided.is_empty();
-    if tables.is_empty() || (outcome == StartupOutcome::NotGalera && !has_all_files) {
+    let lacks_tables = tables.is_empty() && node.other_product().is_none();
+    if lacks_tables || (outcome == StartupOutcome::NotGalera && !has_all_files) {
         return None;
     }
 
     let verdict = match outcome {
+        StartupOutcome::Joins if node.other_product().is_some() => Verdict::NoObstacleInClusterSettings,
         StartupOutcome::Joins if node.is_collected() => Verdict::NoObstacleFound,
         StartupOutcome::DoesNotJoin if finding.is_some_and(only_fails_transfer) => Verdict::GetsNoState,
         _ => Verdict::Plain(outcome),
@@ -89,7 +96,15 @@ fn decide<'a>(node: &'a NodeConfig, nodes: &[NodeConfig], findings: &'a [CheckFi
     } else {
         Unchecked::HostAndIncludedFiles
     };
-    Some(Decision { node: NodeId::new(&node.name), verdict, reason, series, tables, unchecked })
+    Some(Decision {
+        node: NodeId::new(&node.name),
+        verdict,
+        reason,
+        series,
+        other_product: node.other_product(),
+        tables,
+        unchecked,
+    })
 }
 
 /// Returns the worst outcome for `node`, and the first finding that leads to it. Among findings with the same outcome,
@@ -124,7 +139,7 @@ fn only_fails_transfer(finding: &CheckFinding) -> bool {
 impl Verdict {
     fn outcome(self) -> StartupOutcome {
         match self {
-            Self::NoObstacleFound => StartupOutcome::Joins,
+            Self::NoObstacleFound | Self::NoObstacleInClusterSettings => StartupOutcome::Joins,
             Self::GetsNoState => StartupOutcome::DoesNotJoin,
             Self::Plain(outcome) => outcome,
         }
@@ -137,6 +152,7 @@ fn write_summary(decision: &Decision<'_>) -> String {
 
     let verdict = match decision.verdict {
         Verdict::NoObstacleFound => format!("{name}: found no obstacle to its start, connection or state transfer"),
+        Verdict::NoObstacleInClusterSettings => format!("{name}: found no obstacle in its cluster settings"),
         Verdict::GetsNoState => format!("{name} will start and connect, but will not get state"),
         Verdict::Plain(outcome) => format!("{name} {}", describe_outcome(outcome)),
     };
@@ -174,5 +190,10 @@ fn write_scope(decision: &Decision<'_>) -> String {
             "Some included files, the data directory and the network were not checked.".to_owned()
         }
     };
-    format!("Checked against the options of {versions}. {unchecked}")
+    match decision.other_product {
+        Some(product) => {
+            format!("This is {product}, so its server options and SST settings were not checked. {unchecked}")
+        }
+        None => format!("Checked against the options of {versions}. {unchecked}"),
+    }
 }

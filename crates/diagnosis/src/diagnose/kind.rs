@@ -8,21 +8,7 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 
 use crate::finding::Finding;
-use crate::group::faults::Fault;
-
-/// What an open fault says about the failure in which it occurs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum FaultKind {
-    /// It says what is wrong.
-    #[default]
-    Cause,
-    /// It says that a server has died, which the events of its incident show too.
-    Death,
-    /// It says only that members are out of service, or what their absence does to the others.
-    State,
-    /// It says that something has failed, but not why.
-    Symptom,
-}
+use crate::group::faults::{Fault, FaultKind};
 
 /// Returns what a fault says about its failure.
 pub(crate) fn kind_of(fault: &Fault<'_>, model: &ClusterModel<'_>) -> FaultKind {

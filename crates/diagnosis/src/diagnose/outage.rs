@@ -13,8 +13,7 @@ use galera_rca_model::thresholds::INCIDENT_GAP;
 use galera_rca_text::node_id::NodeId;
 
 use super::effect::ClusterEffects;
-use super::kind::FaultKind;
-use crate::group::faults::Fault;
+use crate::group::faults::{Fault, FaultKind};
 
 /// Some failures, each with its index among all faults.
 pub(super) struct Failures<'f, 'a> {

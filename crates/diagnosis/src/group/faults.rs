@@ -18,8 +18,21 @@ use galera_rca_rules::tables::{Handshake, Proof, config_check};
 use galera_rca_rules::tag::Tag;
 
 use super::consequences::fold_consequences;
-use crate::diagnose::kind::FaultKind;
 use crate::finding::Finding;
+
+/// What an open fault says about the failure in which it occurs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum FaultKind {
+    /// It says what is wrong.
+    #[default]
+    Cause,
+    /// It says that a server has died, which the events of its incident show too.
+    Death,
+    /// It says only that members are out of service, or what their absence does to the others.
+    State,
+    /// It says that something has failed, but not why.
+    Symptom,
+}
 
 /// The highest confidence in a fault that its checks have refuted.
 const REFUTED_CONFIDENCE: f64 = 0.01;

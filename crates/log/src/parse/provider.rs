@@ -98,6 +98,13 @@ pub(crate) fn recovered_position(message: &[u8]) -> Option<Event> {
     Some(Event::RecoveredPosition { uuid: position.uuid, seqno: position.seqno })
 }
 
+/// Reads `Assigning UUID:SEQNO to wsrep_start_position`, which Percona's start scripts print in place of a recovery if
+/// `grastate.dat` has a seqno.
+pub(crate) fn assigned_position(message: &[u8]) -> Option<Event> {
+    let position = run_parser(preceded(skip_past("Assigning "), gtid), message)?;
+    Some(Event::RecoveredPosition { uuid: position.uuid, seqno: position.seqno })
+}
+
 /// Reads the outcome of GCache recovery at startup, such as `found gapless sequence 2-14`
 /// (`gcache/src/gcache_rb_store.cpp`).
 pub(crate) fn gcache_recovery(message: &[u8]) -> Option<Event> {

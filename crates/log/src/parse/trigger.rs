@@ -113,6 +113,7 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line("My UUID: ", provider::own_uuid),
     first_line("Found saved state: ", provider::saved_state),
     any_line("Recovered position", provider::recovered_position),
+    any_line(" to wsrep_start_position", provider::assigned_position),
     any_line("Last commit version found: ", server::agent_position),
     first_line("Last wsrep seqno to be recovered ", server::prepared_seqno),
     first_line("found gapless sequence ", provider::gcache_recovery),

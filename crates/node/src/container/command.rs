@@ -10,6 +10,12 @@ const MASK: &str = "***";
 
 const BOOTSTRAP_FLAG: &str = "--wsrep-new-cluster";
 
+/// With this variable, the entrypoint of Bitnami's image bootstraps a cluster.
+const BITNAMI_BOOTSTRAP: &str = "MARIADB_GALERA_CLUSTER_BOOTSTRAP=yes";
+
+/// The variable with which `mariadb-recovery` of Kolla-Ansible creates its container.
+const KOLLA_BOOTSTRAP: &str = "BOOTSTRAP_ARGS=--wsrep-new-cluster";
+
 /// Words that show that a script recovers the position before it starts the server.
 const RECOVERY_WORDS: [&str; 3] = ["galera-recovery", "wsrep-recover", "wsrep-start-position"];
 
@@ -46,13 +52,17 @@ pub fn without_secrets(words: &[&str]) -> Vec<String> {
 }
 
 /// Reduces a shell script to the words that the checks search for. A script that decides whether to bootstrap does not
-/// count as having the flag.
+/// count as having the flag. Bitnami's chart sets its variable only if the release forces a bootstrap of one of the pods.
 fn summarize_script(script: &str) -> String {
+    let variable = script
+        .split_whitespace()
+        .any(|word| word != KOLLA_BOOTSTRAP && is_bootstrap_variable(word))
+        .then_some(BITNAMI_BOOTSTRAP);
     let script = script.replace('_', "-");
     let is_conditional = script.split_whitespace().any(|word| ["if", "case", "&&", "||"].contains(&word));
     let flag = (!is_conditional).then_some(BOOTSTRAP_FLAG);
     let found = RECOVERY_WORDS.into_iter().chain(PORT_TEST_WORDS).chain(flag).filter(|word| script.contains(word));
-    Vec::from_iter([MASK].into_iter().chain(found)).join(" ")
+    Vec::from_iter([MASK].into_iter().chain(found).chain(variable)).join(" ")
 }
 
 /// Splits an argument such as `--log-bin=db` into the name of the option, with underscores, and its value if it has one.
@@ -70,10 +80,19 @@ pub fn option_value<'a>(word: &'a str, name: &str) -> Option<&'a str> {
 
 /// Returns whether a word of a command makes the server bootstrap a new cluster.
 pub fn is_bootstrap_flag(word: &str) -> bool {
-    word.replace('_', "-").split(' ').any(|part| {
-        let value = part.strip_prefix(BOOTSTRAP_FLAG).map(str::to_ascii_lowercase);
-        matches!(value.as_deref(), Some("" | "=1" | "=on" | "=true"))
-    })
+    word.split(' ').any(is_bootstrap_variable)
+        || word.replace('_', "-").split(' ').any(|part| {
+            let value = part.strip_prefix(BOOTSTRAP_FLAG).map(str::to_ascii_lowercase);
+            matches!(value.as_deref(), Some("" | "=1" | "=on" | "=true"))
+        })
+}
+
+/// Returns whether `assignment`, which is `NAME=VALUE`, makes an entrypoint bootstrap a new cluster.
+pub(super) fn is_bootstrap_variable(assignment: &str) -> bool {
+    let value = assignment.strip_prefix(BITNAMI_BOOTSTRAP.trim_end_matches("yes"));
+    let is_enabled =
+        |value: &str| ["yes", "true", "1"].iter().any(|on| value.trim_matches(['"', '\'']).eq_ignore_ascii_case(on));
+    assignment == KOLLA_BOOTSTRAP || value.is_some_and(is_enabled)
 }
 
 /// Returns whether a word of a command recovers the position or passes one to the server.

@@ -181,6 +181,9 @@ pub enum OperatorKind {
     MariadbOperator,
     Percona,
     Bitnami,
+    Openstack,
+    /// Any other operator or Helm chart.
+    Other,
 }
 
 /// Whether the server's container is running.
@@ -276,6 +279,13 @@ impl Container {
             Runtime::Engine(engine) => engine.host.as_ref(),
             Runtime::Kubernetes(_) => None,
         }
+    }
+
+    /// Returns whether it runs Bitnami's image.
+    pub fn is_of_bitnami(&self) -> bool {
+        let is_of_chart =
+            self.pod().and_then(|pod| pod.operator.as_ref()).is_some_and(|own| own.kind == OperatorKind::Bitnami);
+        is_of_chart || self.image.as_ref().is_some_and(|image| image.contains("bitnami"))
     }
 
     /// Returns whether Kolla-Ansible has created the container, which mounts its configuration at this path.

@@ -1,7 +1,7 @@
 //! Reads a [`Container`] from the output of `docker inspect`, or of `kubectl get` for a pod, its StatefulSet and its
 //! events. Commands and messages lose their passwords here.
 
-use super::command::{is_bootstrap_flag, only_opens_port, without_secrets};
+use super::command::{is_bootstrap_flag, is_bootstrap_variable, only_opens_port, without_secrets};
 use super::{
     ComposeService, Container, ContainerExit, ContainerState, DescriptionLine, Engine, EngineContainer, Mount,
     MountSource, Operator, OperatorKind, Pod, Probe, Runtime, SavedContainer, StatefulSet,
@@ -9,9 +9,6 @@ use super::{
 use crate::configuration::load::before_secret;
 use crate::flat_object::{FlatObject, for_each_object};
 use crate::pod::{PROBE_KILL, SERVER_CONTAINERS};
-
-/// The variable with which the start script of Kolla bootstraps a cluster.
-const KOLLA_BOOTSTRAP_VARIABLE: &str = "BOOTSTRAP_ARGS=--wsrep-new-cluster";
 
 /// The path of the pod's specification in a StatefulSet.
 const TEMPLATE_SPEC: &str = "spec/template/spec";
@@ -155,7 +152,8 @@ impl Description<'_> {
         let at = self.object.time("State/FinishedAt");
         let mounts = self.object.items("Mounts");
         let command = self.command("Config/Image", "Config/Entrypoint", "Config/Cmd");
-        let variable = self.object.items("Config/Env").into_iter().find(|item| self.is(item, KOLLA_BOOTSTRAP_VARIABLE));
+        let variable =
+            self.object.items("Config/Env").into_iter().find(|item| self.text(item).is_some_and(is_bootstrap_variable));
         Some(Container {
             name: self.text("Name")?.trim_start_matches('/').to_owned(),
             runtime: Runtime::Engine(EngineContainer {
@@ -311,14 +309,21 @@ impl Description<'_> {
         };
         let port_probe = self.cite("readinessProbe.tcpSocket.port", &field("readinessProbe/tcpSocket/port"));
         let mounts = self.object.items(&field("volumeMounts"));
+        let command = self.command(&field("image"), &field("command"), &field("args"));
+        let forces_bootstrap = |item: &String| {
+            let [name, value] = ["name", "value"].map(|part| self.text(&format!("{item}/{part}")).unwrap_or_default());
+            is_bootstrap_variable(&format!("{name}={value}"))
+        };
+        let variable = self.object.items(&field("env")).into_iter().find(forces_bootstrap);
         let container = Container {
             name: name.to_owned(),
+            bootstrap_flag: command.bootstrap_flag.clone().or_else(|| self.cite("env", &format!("{}/name", variable?))),
             mounts: mounts.iter().filter_map(|mount| self.pod_mount(mount, spec, name)).collect(),
             memory_limit: self.string(&field("resources/limits/memory")),
             readiness_probe: port_probe
                 .map(|line| Probe { only_opens_port: true, login_file: None, line })
                 .or_else(|| self.command_probe("readinessProbe", &field("readinessProbe/exec/command"))),
-            ..self.command(&field("image"), &field("command"), &field("args"))
+            ..command
         };
         Some((container, pod))
     }
@@ -359,21 +364,26 @@ impl Description<'_> {
 
     /// Recognizes an operator or chart by the owner of a StatefulSet, or by the labels of a StatefulSet or pod.
     fn operator(&self) -> Option<Operator> {
-        let owners = [("MariaDB", OperatorKind::MariadbOperator), ("PerconaXtraDBCluster", OperatorKind::Percona)];
-        for (owner_kind, kind) in owners {
-            if let Some(owner) = self.find_item("metadata/ownerReferences", "kind", owner_kind) {
-                return Some(Operator { kind, resource: self.string(&format!("{owner}/name"))? });
-            }
+        for owner in self.object.items("metadata/ownerReferences") {
+            let kind = match self.text(&format!("{owner}/kind")) {
+                Some("MariaDB") => OperatorKind::MariadbOperator,
+                Some("PerconaXtraDBCluster") => OperatorKind::Percona,
+                Some("Galera") => OperatorKind::Openstack,
+                Some("StatefulSet" | "ReplicaSet") | None => continue,
+                Some(_) => OperatorKind::Other,
+            };
+            return Some(Operator { kind, resource: self.string(&format!("{owner}/name"))? });
         }
         let label = |name: &str| self.text(&format!("metadata/labels/app.kubernetes.io/{name}"));
         let has_operator_label = self.text("metadata/labels/k8s.mariadb.com/role").is_some();
         let has_agent = self.find_item("spec/containers", "name", "agent").is_some();
-        let kind = match (label("name")?, label("managed-by")) {
+        let kind = match (label("name").unwrap_or_default(), label("managed-by")) {
             (_, Some("percona-xtradb-cluster-operator")) => OperatorKind::Percona,
             ("mariadb-galera", Some("Helm")) => OperatorKind::Bitnami,
+            (_, Some("Helm")) => OperatorKind::Other,
             ("mariadb", None) if has_operator_label || has_agent => OperatorKind::MariadbOperator,
             _ => return None,
         };
-        Some(Operator { kind, resource: label("instance")?.to_owned() })
+        Some(Operator { kind, resource: label("instance").unwrap_or_default().to_owned() })
     }
 }

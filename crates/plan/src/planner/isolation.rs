@@ -198,7 +198,7 @@ impl Planner<'_> {
     }
 
     /// Returns whether a stopped node has `safe_to_bootstrap: 1`, although another node is running or has newer data.
-    fn has_stale_safe_flag(&self, node: &Node) -> bool {
+    pub(super) fn has_stale_safe_flag(&self, node: &Node) -> bool {
         // A seqno that was logged before an unclean end is only a lower bound.
         let exact_seqno = node.seqno().filter(|_| !matches!(node.position, Position::AtLeast(_)));
         let is_ahead = |other: &Node| {

@@ -11,7 +11,7 @@ use super::{Planner, append, must_rejoin};
 use crate::fault::OpenFault;
 use crate::state::{Condition, Node};
 use crate::steps::Steps;
-use crate::{Action, Precondition, Repairs, Step};
+use crate::{Action, Precondition, Repairs, Step, Subject};
 
 /// Returns `planned` with the repair of each obstacle before the first step that it would make fail, also in branches.
 pub(super) fn remove_before_starts(repairs: &Repairs, planned: Vec<Step>) -> Vec<Step> {
@@ -102,7 +102,8 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
     let is_mutual = obstacle.fails.condition().is_mutual;
     let needs_restart = obstacle.repair.takes_effect == TakesEffect::AtNextStart;
 
-    match step.action {
+    let action = if step.subject == Some(Subject::RestartByOwner) { Action::Start } else { step.action };
+    match action {
         _ if admits_clients(&obstacle.repair.change) => false,
         // A member does not use an option that was changed after its start, so that does not keep a joiner out.
         Action::Start | Action::Restart => is_own || (is_on_member && (is_kept_out || (is_mutual && !needs_restart))),

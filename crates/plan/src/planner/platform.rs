@@ -4,7 +4,6 @@ use std::ops::ControlFlow::{self, Break};
 
 use galera_rca_node::supervision::Hold;
 use galera_rca_rules::schema::RemedyKind;
-use galera_rca_rules::tables::platform::Operation;
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
 use galera_rca_text::node_id::NodeId;
 
@@ -12,20 +11,13 @@ use super::situation::Situation;
 use super::{Planner, is_trusted, must_rejoin};
 use crate::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
 use crate::steps::{Ban, Steps};
-use crate::{Action, NodeRole, Question, Step};
+use crate::{Action, NodeRole, Question, Step, Subject};
 
 impl Planner<'_> {
     /// Returns whether the primary component must be restored by the procedure of an operator or a chart.
     pub(super) fn is_left_to_manager(&self) -> bool {
-        let platform = self.steps.platform();
-        let restores_quorum = platform.manager_table().is_some_and(|manager| manager.restores_quorum);
-        match self.situation {
-            Situation::Stopped => platform.supports(Operation::RecoverCluster),
-            Situation::QuorumLost | Situation::Recovering | Situation::HostsMissing => restores_quorum,
-            Situation::Running | Situation::PresumedRunning | Situation::EvidenceMissing | Situation::Undecided => {
-                false
-            }
-        }
+        use Situation::{HostsMissing, QuorumLost, Recovering, Stopped};
+        matches!(self.situation, Stopped | QuorumLost | Recovering | HostsMissing) && self.steps.platform().has_owner()
     }
 
     /// Returns whether the plan scales a StatefulSet down in order to bootstrap it.
@@ -182,7 +174,12 @@ impl Planner<'_> {
 
     /// Removes the bootstrap settings from the options of a node, unless that is already planned.
     fn remove_bootstrap_options(&mut self, node: &Node, stage: RunbookStage) {
-        for setting in self.steps.shell(&node.id).bootstrap_settings() {
+        let shell = self.steps.shell(&node.id);
+        // These platforms write the option files at each start.
+        if shell.host.platform.has_owner() || shell.host.platform.forced_bootstrap().is_some() {
+            return;
+        }
+        for setting in shell.bootstrap_settings() {
             self.push_removal(self.steps.remove_bootstrap_setting(node, setting, stage), node);
         }
     }
@@ -323,7 +320,7 @@ impl Planner<'_> {
         })
     }
 
-    /// Names the manager at the beginning of the plan, and suspends it for as long as the plan starts and stops servers.
+    /// Names the manager at the beginning of the plan, and ends what keeps it from starting servers.
     /// `presumed_primary` is the node on which the plan checks that the cluster is running.
     pub(super) fn respect_manager(&mut self, presumed_primary: Option<&NodeId>) {
         if !self.planned.iter().any(needs_manager_notice) {
@@ -344,15 +341,6 @@ impl Planner<'_> {
             self.resume_frozen_servers_first(&mut opening);
             self.check_before_bans(&release.banned_nodes, &mut opening);
             opening.push(release);
-        }
-
-        let is_suspended = self.planned.iter().any(starts_or_stops) && !self.is_left_to_manager();
-        if is_suspended && let Some((suspend, resume)) = self.steps.suspend_and_resume() {
-            opening.push(suspend);
-            // A plan that ends early leaves the manager suspended, and the next one resumes it.
-            if let Some(index) = self.planned.iter().position(|step| step.stage == RunbookStage::Verify) {
-                self.planned.insert(index, resume);
-            }
         }
 
         self.planned.splice(0..0, opening);
@@ -396,7 +384,10 @@ impl Planner<'_> {
 }
 
 fn needs_manager_notice(step: &Step) -> bool {
-    step.action.is_change() || step.action == Action::Decide || starts_or_stops(step)
+    step.action.is_change()
+        || step.action == Action::Decide
+        || starts_or_stops(step)
+        || step.subject == Some(Subject::RestartByOwner)
 }
 
 /// Returns whether a step or one of its branches starts or stops a server.

@@ -29,7 +29,7 @@ const RESOURCE_RELEASES: [(Hold, Operation, &str); 4] = [
 
 impl Step {
     /// Marks a step whose commands affect `nodes`, but are run once and not for each of them.
-    fn once_for(self, nodes: &[Node]) -> Self {
+    pub(super) fn once_for(self, nodes: &[Node]) -> Self {
         Self { role: NodeRole::Operator, nodes: nodes.iter().map(|node| node.id.clone()).collect(), ..self }
     }
 }
@@ -93,7 +93,7 @@ impl Steps<'_> {
     }
 
     /// Returns the commands of an operation on all pods.
-    fn cluster_commands(self, operation: Operation) -> Vec<Command> {
+    pub(super) fn cluster_commands(self, operation: Operation) -> Vec<Command> {
         let pods = self.targets().unwrap_or_else(|| "{pods}".to_owned());
         self.cluster_shell().commands_with(operation, &pods, CommandValues::new())
     }
@@ -320,10 +320,16 @@ impl Steps<'_> {
             ),
         };
 
-        let step = Step::new(stage, Action::Fix, text)
-            .about(Subject::BootstrapFlag)
-            .outlined(outline)
-            .on_node(NodeRole::Faulty, node);
+        let step = match shell.host.platform.forced_bootstrap() {
+            Some(setting) => {
+                let verb = if shell.host.platform.has_bootstrap_flag.is_some() { "Remove" } else { "If set, remove" };
+                let text = format!("{verb} {setting}, because every start is then a bootstrap.");
+                Step::new(stage, Action::Fix, text.clone()).summarized(text)
+            }
+            None => Step::new(stage, Action::Fix, text).outlined(outline),
+        };
+
+        let step = step.about(Subject::BootstrapFlag).on_node(NodeRole::Faulty, node);
         Step { removes_bootstrap_setting: true, ..step.performing(&shell, Operation::RemoveBootstrapFlag, Risk::Low) }
     }
 
@@ -623,44 +629,6 @@ impl Steps<'_> {
             .on_node(NodeRole::Joiner, node);
         let step = step.requiring(Precondition::NodeStopped).performing(&shell, Operation::StopSstScripts, Risk::Low);
         shell.supports(Operation::StopSstScripts).then_some(step)
-    }
-
-    /// Returns the steps that suspend the manager and resume it, if it can be suspended.
-    pub(crate) fn suspend_and_resume(self) -> Option<(Step, Step)> {
-        let (shell, first) = (self.cluster_shell(), self.state.nodes.get(..1)?);
-        let step = |stage, action, operation| {
-            let step = Step::new(stage, action, shell.host.platform.note(operation)).once_for(first);
-            step.running(shell.commands(operation), Risk::Low)
-        };
-        let steps = (
-            step(Isolate, Action::Protect, Operation::Suspend).outlined("Suspend the operator."),
-            step(Rejoin, Action::Fix, Operation::Resume).outlined("Resume the operator."),
-        );
-        shell.supports(Operation::Suspend).then_some(steps)
-    }
-
-    pub(crate) fn show_positions(self) -> Step {
-        let step = Step::new(Rejoin, Action::Inspect, self.platform().note(Operation::ShowPositions));
-        let first = self.state.nodes.get(..1).unwrap_or_default();
-        step.once_for(first).running(self.cluster_commands(Operation::ShowPositions), Risk::None)
-    }
-
-    /// Ends a plan with the manager's way to bootstrap `node`, or else the one that a person finds.
-    pub(crate) fn recover_cluster(self, node: Option<&NodeId>) -> Step {
-        let shell = self.shell(node.unwrap_or(&NodeId::default()));
-        let choice = match node {
-            Some(node) => format!("Do this only for {node}."),
-            None => {
-                "Do this only for the pod with the highest seqno, once the positions of all pods are known.".to_owned()
-            }
-        };
-        let text = format!(
-            "{} {choice} Take snapshots of the volumes first, because the data of the other nodes may be replaced.",
-            shell.host.platform.note(Operation::RecoverCluster)
-        );
-        let example = Command::joined(&shell.commands(Operation::RecoverCluster), "\n");
-        let step = Step { example, risk: Risk::DataLoss, ..Step::new(Rejoin, Action::Decide, text) };
-        step.unless("When the cluster is running again:", vec![self.collect()])
     }
 }
 

@@ -21,6 +21,7 @@ use galera_rca_text::printable::sanitize;
 
 use super::finding::{CheckFinding, ProviderOptionChange};
 use crate::node_config::NodeConfig;
+use crate::product::retain_applicable;
 use crate::repair::Change;
 
 /// Returns all findings about the configuration of one node. Checks that matter only in a cluster run only if Galera is
@@ -28,7 +29,8 @@ use crate::repair::Change;
 pub fn findings(node: &NodeConfig, targets: GcacheTargets) -> Vec<CheckFinding> {
     let mut findings = check_option_files(node);
     findings.extend(provider_options::check_plugin_variables(node));
-    let refused = options::findings(node);
+    let mut refused = options::findings(node);
+    retain_applicable(&mut refused, std::slice::from_ref(node));
     let mut others = server::findings(node);
     if node.is_galera_enabled() {
         others.extend(address::findings(node));
@@ -49,6 +51,7 @@ pub fn findings(node: &NodeConfig, targets: GcacheTargets) -> Vec<CheckFinding> 
     findings.extend(refused);
     findings.extend(others);
     quotes::replace_findings(node, &mut findings);
+    retain_applicable(&mut findings, std::slice::from_ref(node));
     set_provider_options_fixes(node, &mut findings);
     findings
 }

@@ -2,6 +2,7 @@
 
 use galera_rca_node::configuration::provider::ProviderOption;
 use galera_rca_node::configuration::{ProviderOptionSet, ServerSetting};
+use galera_rca_rules::tables::maintenance::Product;
 use galera_rca_rules::tables::value::OptionValueKind;
 use galera_rca_rules::tables::{OptionRestriction, ProviderOptionSpec, provider_option_specs};
 
@@ -27,7 +28,11 @@ pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
         if node.provider.get(&option.key) != Some(&option.value) {
             continue;
         }
-        let problem = match provider_option_specs().get(&option.key).filter(|spec| spec.is_in_standard_provider()) {
+        let is_in_provider = |spec: &&ProviderOptionSpec| {
+            let is_of_percona = spec.state == Some(OptionRestriction::Percona);
+            spec.is_in_standard_provider() || (is_of_percona && node.product == Some(Product::Pxc))
+        };
+        let problem = match provider_option_specs().get(&option.key).filter(is_in_provider) {
             None => Some(unknown_option_finding(node, option)),
             Some(spec) => check_value(node, option, spec).or_else(|| check_restriction(node, option, spec)),
         };

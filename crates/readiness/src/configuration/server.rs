@@ -114,9 +114,10 @@ fn check_new_cluster(node: &NodeConfig) -> Option<CheckFinding> {
 
 fn check_binlog_format(node: &NodeConfig) -> Option<CheckFinding> {
     let setting = node.server.get("binlog_format");
-    let value = setting.map_or("MIXED", |setting| &setting.value);
+    let default = if node.other_product().is_some() { "ROW" } else { "MIXED" };
+    let value = setting.map_or(default, |setting| &setting.value);
     // `flashback` forces the row format.
-    if value == "ROW" || node.server.is_on("flashback") {
+    if value.eq_ignore_ascii_case("ROW") || node.server.is_on("flashback") {
         return None;
     }
     Some(
@@ -128,7 +129,8 @@ fn check_binlog_format(node: &NodeConfig) -> Option<CheckFinding> {
 
 fn check_autoinc_lock_mode(node: &NodeConfig) -> Option<CheckFinding> {
     let setting = node.server.get("innodb_autoinc_lock_mode");
-    let value = setting.map_or("1", |setting| &setting.value);
+    // MySQL's default depends on its release.
+    let value = setting.map(|setting| setting.value.as_str()).or(node.other_product().is_none().then_some("1"))?;
     if parse_number(value).is_none_or(|mode| mode >= 2) {
         return None;
     }

@@ -273,6 +273,16 @@ impl Platform {
         self.manager_table().is_some_and(|manager| manager.restarts_servers)
     }
 
+    /// Returns whether an operator or a chart owns the pods; see [`ManagerTable::owns_pods`].
+    pub fn has_owner(&self) -> bool {
+        self.manager_table().is_some_and(|manager| manager.owns_pods)
+    }
+
+    /// Returns the manager's setting that makes every start a bootstrap, if it has one.
+    pub fn forced_bootstrap(&self) -> Option<&'static str> {
+        Some(self.manager_table()?.forced_bootstrap.as_str()).filter(|setting| !setting.is_empty())
+    }
+
     /// Returns whether the platform has commands or a note for an operation.
     pub fn supports(&self, operation: Operation) -> bool {
         self.operation(operation).is_some()

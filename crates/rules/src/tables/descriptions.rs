@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::schema::{FollowUp, Remedy, RemedyKind, Risk, Severity, Source, Verify};
+use crate::tables::maintenance::Product;
 use crate::tag::Tag;
 
 /// The text of a configuration check. `{name}` placeholders are filled in from the values of a finding.
@@ -19,6 +20,9 @@ pub struct ConfigCheck {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tags: Vec<Tag>,
     pub severity: Severity,
+    /// The servers that it can judge, if they are not those of its file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub products: Option<Vec<Product>>,
     /// The id of the condition to which a finding is an obstacle. A plan removes it before it starts the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fails: Option<String>,

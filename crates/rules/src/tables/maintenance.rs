@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 
 use chrono::NaiveDate;
 use galera_rca_log::parse::version::Version;
+use serde::{Deserialize, Serialize};
 use strum::EnumString;
 
 use super::read::table_text;
@@ -36,8 +37,9 @@ impl<Row> Table<Row> {
 }
 
 /// A product with its own version numbers and tickets.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, Deserialize, Serialize)]
 #[strum(serialize_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum Product {
     Mariadb,
     /// Percona XtraDB Cluster.
@@ -170,15 +172,27 @@ impl ProductRelease {
     }
 }
 
+impl Product {
+    /// Returns whether it is a server that has the programs and the statements of MySQL.
+    pub fn is_mysql(self) -> bool {
+        matches!(self, Self::Pxc | Self::MysqlWsrep)
+    }
+}
+
+impl fmt::Display for Product {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(match self {
+            Self::Mariadb => "MariaDB",
+            Self::Pxc => "PXC",
+            Self::MysqlWsrep => "MySQL",
+            Self::Galera => "Galera",
+        })
+    }
+}
+
 impl fmt::Display for ProductRelease {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let product = match self.product {
-            Product::Mariadb => "MariaDB",
-            Product::Pxc => "PXC",
-            Product::MysqlWsrep => "MySQL",
-            Product::Galera => "Galera",
-        };
-        write!(out, "{product} {}", self.version)
+        write!(out, "{} {}", self.product, self.version)
     }
 }
 

@@ -28,8 +28,8 @@ pub use option::{OptionRestriction, ProviderOptionSpec, Uniformity};
 pub use prevention::{PreventedEffect, PreventionTable};
 pub use read::{
     TableTexts, advice_sources, compare_rules, config_check, config_checks, event_description, glossary,
-    glossary_entry, install, node_conditions, prevention, procedures, procedures_against, provider_option_specs,
-    releases, settings, stalls, variable_notes,
+    glossary_entry, install, node_conditions, prevention, procedures, procedures_against, products_of_check,
+    provider_option_specs, releases, settings, stalls, variable_notes,
 };
 pub use release::{Release, UpgradeObstacle};
 pub use setting::{EqualSetting, SettingClass, SettingEffect, SettingTable};

@@ -77,8 +77,6 @@ pub enum Operation {
     AllowRollouts,
     /// Keeps a manager from starting and stopping servers.
     Suspend,
-    /// Undoes [`Self::Suspend`].
-    Resume,
     /// Keeps the manager from running the server, without waiting for it to stop. [`Self::Start`] undoes this.
     Ban,
     /// Starts the manager itself on a host.
@@ -347,6 +345,9 @@ pub enum Manager {
     MariadbOperator,
     PerconaOperator,
     BitnamiChart,
+    OpenstackOperator,
+    /// Any other operator or Helm chart.
+    UnknownOwner,
     /// Bitnami's image outside Kubernetes.
     BitnamiImage,
     /// Kolla-Ansible, which runs one container on each host.
@@ -372,9 +373,14 @@ pub struct ManagerTable {
     /// Parts of commands that its operations share, by the placeholder that stands for them.
     #[serde(default, rename = "fragment")]
     pub fragments: BTreeMap<String, String>,
-    /// Whether it also acts on a loss of quorum, and not only when all servers are down.
+    /// Whether it owns the pods. It then starts, stops and bootstraps their servers, and writes their cluster address.
     #[serde(default)]
-    pub restores_quorum: bool,
+    pub owns_pods: bool,
+    /// The setting with which a user makes every start a bootstrap, and where it is. Empty if it has none.
+    #[serde(default)]
+    pub forced_bootstrap: String,
+    /// The data directory of its image, unless that is the usual one.
+    pub datadir: Option<String>,
     /// Whether every start first recovers the position of the data, although its platform does not.
     #[serde(default)]
     pub recovers_position: bool,

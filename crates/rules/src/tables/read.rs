@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 
 use super::deployment::DeploymentTable;
 use super::descriptions::{CompareRule, ConfigCheck, EventDescription, GlossaryEntry};
+use super::maintenance::Product;
 use super::node_condition::NodeCondition;
 use super::option::ProviderOptionSpec;
 use super::platform::{Manager, ManagerTable, PlatformTable, ProgramNames};
@@ -167,6 +168,8 @@ pub(crate) static RELEASES: [TableFile<Release>; 8] = [
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ConfigChecksFile {
+    /// The servers that its checks can judge.
+    pub products: Vec<Product>,
     pub check: Vec<ConfigCheck>,
 }
 
@@ -237,6 +240,16 @@ pub fn config_checks() -> Vec<&'static ConfigCheck> {
 pub fn config_check(id: &str) -> Option<&'static ConfigCheck> {
     let files = CONFIG_CHECKS.iter().filter(|file| file.may_contain(id));
     files.flat_map(|file| &file.expect_valid().check).find(|check| check.id == id)
+}
+
+/// Returns the servers that the configuration check with this id can judge.
+pub fn products_of_check(id: &str) -> &'static [Product] {
+    for file in CONFIG_CHECKS.iter().filter(|file| file.may_contain(id)).map(TableFile::expect_valid) {
+        if let Some(check) = file.check.iter().find(|check| check.id == id) {
+            return check.products.as_ref().unwrap_or(&file.products);
+        }
+    }
+    &[]
 }
 
 /// Returns the built-in stall rules and indicators.

@@ -202,7 +202,7 @@ impl ReportWriter<'_> {
     fn advice_for_risk(&self, answer: DataAnswer, reason: Reason, nodes: &[&NodeData]) -> String {
         let [its, it] = if nodes.len() == 1 { ["its", "it"] } else { ["their", "them"] };
         match (answer, reason) {
-            (DataAnswer::AboutToBeLost, _) if self.are_empty(nodes) => {
+            (DataAnswer::AboutToBeLost, Reason::AheadOfBootstrap) if self.are_empty(nodes) => {
                 format!(
                     "No database is in {its} data directory now, so look for a backup, a save or an unmounted volume."
                 )

@@ -20,8 +20,8 @@ use galera_rca_rules::tag::Tag;
 pub(crate) use self::events::{ExplainedEvent, IncidentEvents};
 use super::incidents::{self, ListedIncident};
 use crate::diagnose::effect::ClusterEffects;
-use crate::diagnose::kind::{FaultKind, independent_faults, is_cause};
-use crate::group::faults::Fault;
+use crate::diagnose::kind::{independent_faults, is_cause};
+use crate::group::faults::{Fault, FaultKind};
 use crate::inputs::Detail;
 use crate::situation::Situation;
 

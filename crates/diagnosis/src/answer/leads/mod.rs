@@ -29,7 +29,7 @@ use galera_rca_text::printable::sanitize;
 use super::Facts;
 use super::headline::has_refuted_cause;
 use crate::check::NodeEvidence;
-use crate::diagnose::kind::FaultKind;
+use crate::group::faults::FaultKind;
 use crate::write::causes::HeadlineEnding;
 
 const MAX_LEADS: usize = 5;

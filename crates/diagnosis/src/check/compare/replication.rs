@@ -19,7 +19,7 @@ use galera_rca_readiness::CitedFileLine;
 /// Finds the nodes that do not replicate their writes, or are outside the primary component.
 pub(super) fn find_unreplicated_nodes(reading: &mut Reading<'_>) {
     for node in reading.nodes.iter().filter(|node| !node.catalog.is_replicating()) {
-        let (rule, variable, command) = if node.catalog.is_on("wsrep_on") {
+        let (rule, variable, command) = if node.catalog.is_wsrep_on() {
             ("compare-node-outside-cluster", "wsrep_cluster_status", None)
         } else {
             ("compare-replication-off", "wsrep_on", Some(client_command("SET GLOBAL wsrep_on=ON")))

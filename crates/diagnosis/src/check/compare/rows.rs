@@ -248,7 +248,7 @@ fn resize_factor(elapsed: Duration) -> f64 {
 fn readable_nodes<'a>(reading: &mut Reading<'a>) -> Vec<Node<'a>> {
     let mut nodes = Vec::new();
     for node in &reading.nodes {
-        let access = if node.catalog.is_on("wsrep_on") {
+        let access = if node.catalog.is_wsrep_on() {
             check_access(node.catalog, &["tables", "columns", "indexes"], &[])
         } else {
             Err("a query cannot wait for pending write-sets while wsrep_on is OFF".to_owned())

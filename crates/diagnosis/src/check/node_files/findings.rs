@@ -27,6 +27,7 @@ use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::StatusSnapshot;
 use galera_rca_readiness::configuration::{self, GcacheTargets};
 use galera_rca_readiness::corrections::build_patch;
+use galera_rca_readiness::product::retain_applicable;
 use galera_rca_readiness::tls::{self, TlsEvidence, TlsFileSet, TrustTable, ValidityWindow};
 use galera_rca_readiness::{Readiness, backup_filter, cluster, joining, volumes, with_hidden_obstacles};
 use galera_rca_rules::tables::StartupOutcome;
@@ -74,6 +75,7 @@ impl NodeFiles {
         report.tls = trust.channels.iter().any(|channel| channel.has_refusal()).then(|| trust.clone());
 
         joining::add_causes_of_errors(&mut findings, nodes, operations, model);
+        retain_applicable(&mut findings, nodes);
         nodes.iter().for_each(|node| configuration::share_pasted_provider_options(node, &mut findings));
         report.inputs = nodes.iter().flat_map(option_file_inputs).chain(tls_inputs(&tls_files)).collect();
         report.has_server_data |= report.inputs.iter().any(|input| input.lines > 0);
@@ -147,6 +149,8 @@ impl NodeFiles {
         findings.extend(cluster::findings(nodes, member_snapshots, model.last_cluster_name()));
         findings.extend(backup_filter::findings(nodes));
         joining::add_findings(&mut findings, nodes, &self.sst_accounts(nodes), model);
+        retain_applicable(&mut findings, nodes);
+        container::remove_generated_settings(&mut findings, model);
         findings
     }
 
@@ -281,7 +285,8 @@ fn add_forecasts(report: &mut FileReport, nodes: &[NodeConfig], findings: &[Chec
         report.is_inconclusive |= is_unchecked;
 
         let forecast = forecast.filter(|forecast| {
-            !has_observations || node.is_collected() || forecast.outcome >= StartupOutcome::Standalone
+            let has_own_scope = node.is_collected() || node.other_product().is_some();
+            !has_observations || has_own_scope || forecast.outcome >= StartupOutcome::Standalone
         });
         let is_malformed = node.configuration.problems.iter().any(|problem| problem.fatal);
         let is_not_galera = forecast.as_ref().is_some_and(|forecast| forecast.outcome == StartupOutcome::NotGalera);

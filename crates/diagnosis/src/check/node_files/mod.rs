@@ -19,6 +19,7 @@ use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::log::{Log, UNNAMED_NODE};
+use galera_rca_model::product::{product_of_log, product_of_version};
 use galera_rca_node::catalog::Catalog;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::sst_account::SstAccount;
@@ -27,6 +28,7 @@ pub use galera_rca_node::status::StatusInput;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::tables::Release;
+use galera_rca_rules::tables::maintenance::Product;
 use galera_rca_rules::tables::stall::StallRuleSet;
 
 use super::gaps::{CollectionGap, GapKind};
@@ -136,7 +138,11 @@ impl NodeFiles {
             containers.extend(status.node.as_deref().zip(container.as_ref()));
         }
         let mut versions = snapshots.iter().filter_map(|snapshot| snapshot.text("version"));
-        container_platforms(logs, &containers, versions.any(|version| !version.contains("MariaDB")))
+        container_platforms(
+            logs,
+            &containers,
+            versions.any(|version| product_of_version(version).is_some_and(Product::is_mysql)),
+        )
     }
 
     /// Describes each pod that does not exist by another pod of its StatefulSet, unless the archive has the template.
@@ -210,6 +216,9 @@ impl NodeFiles {
         {
             node = for_series(Some(&series.to_string()));
         }
+        if self.options.server_series.or(installed).is_none() {
+            node.product = self.observed_product(&node.name, logs).or(node.product);
+        }
         node.is_local = files.is_local;
         node.host = Arc::clone(&files.host);
         node.with_group_suffix()
@@ -227,6 +236,16 @@ impl NodeFiles {
             observed.extend(snapshot.text("version").and_then(|version| version.parse::<Series>().ok()));
         }
         observed.first().copied().filter(|_| observed.len() == 1)
+    }
+
+    /// Returns the product that the log or the status of a node shows.
+    fn observed_product(&self, name: &str, logs: &[Log]) -> Option<Product> {
+        if let Some(product) = logs.iter().filter(|log| log.name() == name).find_map(product_of_log) {
+            return Some(product);
+        }
+        let own = self.statuses.iter().filter(|status| status.node.as_deref() == Some(name));
+        own.flat_map(|status| parse_snapshots(&status.text))
+            .find_map(|snapshot| product_of_version(snapshot.text("version")?))
     }
 
     /// Returns all host names and addresses that the certificate of `node` should cover.

@@ -162,7 +162,9 @@ impl Steps<'_> {
         let mut allow_queries = Script::new(&saver.shell);
         if !node.is_serving() {
             allow_queries.require_status(&[("wsrep_ready", "OFF")], "the server must be out of service");
-            allow_queries.run_commands([saver.shell.sql("SET GLOBAL read_only=ON, GLOBAL wsrep_on=OFF")]);
+            // PXC has no global `wsrep_on`.
+            let setting = if saver.shell.host.platform.is_mysql { "wsrep_dirty_reads=ON" } else { "wsrep_on=OFF" };
+            allow_queries.run_commands([saver.shell.sql(&format!("SET GLOBAL read_only=ON, GLOBAL {setting}"))]);
         }
 
         let dump = saver.shell.commands_with(Operation::Dump, &arguments, values);
