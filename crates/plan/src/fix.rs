@@ -256,8 +256,14 @@ impl FixOutline {
 
     /// Outlines the repairs of a fault that no plan covers, or else its first advice that operates no server.
     pub fn of_fault(state: &ClusterState, fault: &OpenFault) -> Option<Self> {
-        let is_safe =
-            |remedy: &&RemedyStep| remedy.risk != Risk::DataLoss && !remedy.kind.is_left_to_planner(remedy.risk);
+        // Advice on data that is to be discarded does not apply once the user has chosen which data to keep.
+        let is_decided = |remedy: &RemedyStep| remedy.kind == RemedyKind::Discard && state.choices.keep.is_some();
+        if fault.remedies.iter().all(is_decided) {
+            return None;
+        }
+        let is_safe = |remedy: &&RemedyStep| {
+            remedy.risk != Risk::DataLoss && !remedy.kind.is_left_to_planner(remedy.risk) && !is_decided(remedy)
+        };
         let mut safe = fault.remedies.iter().filter(is_safe);
         let mut remedies = Vec::from_iter(safe.clone().filter(|remedy| remedy.kind == RemedyKind::Fix));
         if remedies.is_empty() {

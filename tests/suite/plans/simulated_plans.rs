@@ -326,6 +326,11 @@ fn link_is_restored_only_after_a_comparison_of_the_running_servers() {
     run_without_harm(seeds.into_iter().flat_map(|seed| seeded_ends(seed..seed + 1)).collect());
 }
 
+#[test]
+fn kept_node_gets_no_advice_for_discarded_data() {
+    run_without_harm(seeded_ends(329_978..329_979));
+}
+
 /// A node that was bootstrapped beside the cluster has the highest seqno, and one log does not show that fork.
 #[test]
 fn manual_bootstrap_of_a_fork_erases_no_other_node() {

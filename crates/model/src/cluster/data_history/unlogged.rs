@@ -95,8 +95,14 @@ impl ClusterModel<'_> {
             let mut outages = member.outages.iter().filter(|_| member.log.is_some());
             outages.any(|outage| outage.end.is_some_and(|end| end.at > Some(left_at)))
         };
-        let mut logged = members.iter().filter(|member| member.log.is_some()).peekable();
-        self.data_nodes_of(node.cluster).any(|other| other.log.is_none())
+        // A log that was rotated since can lack that bootstrap too.
+        let is_unlogged = |other: &NodeHistory<'_>| {
+            let begins_with_start =
+                self.log_of(other).and_then(|log| log.processes.first()).is_some_and(|first| first.start_seen);
+            other.name != node.name && !begins_with_start && self.lacks_log_at(other, left_at)
+        };
+        let mut logged = members.iter().filter(|member| !is_unlogged(member)).peekable();
+        self.data_nodes_of(node.cluster).any(is_unlogged)
             && log.membership.views().any(|(_, view)| view.is_primary)
             && logged.peek().is_some()
             && logged.all(has_rejoined)
