@@ -10,7 +10,7 @@ use crate::support::incidents::incident;
 use crate::support::{Sandbox, repo_root};
 
 fn document_of(name: &str) -> Document {
-    document_in(&repo_root(), &[incident(name)])
+    document_in(repo_root(), &[incident(name)])
 }
 
 fn changes_of(document: &Document) -> Vec<&Change> {
@@ -58,7 +58,7 @@ fn a_repair_has_the_line_of_its_evidence() {
 
 #[test]
 fn the_full_report_has_the_check_and_the_repair_once_and_no_unguarded_start() {
-    let document = document_in(&repo_root(), &["samples/tls-key-cert-mismatch".to_owned()]);
+    let document = document_in(repo_root(), &["samples/tls-key-cert-mismatch".to_owned()]);
     let mut report = Vec::new();
     text::write(&mut report, &document, TextOptions { width: 1000, color: false }).expect("in memory");
     let report = Vec::from_iter(std::str::from_utf8(&report).expect("text").split_whitespace()).join(" ");
