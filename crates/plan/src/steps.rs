@@ -38,6 +38,12 @@ fn role_of(node: &Node) -> NodeRole {
     }
 }
 
+/// Names the actions that would make one of `nodes` join. A server without quorum joins as soon as its network is repaired.
+fn name_ways_to_join<'n>(mut nodes: impl Iterator<Item = &'n Node>) -> &'static str {
+    let is_cut_off = nodes.any(|node| node.condition == Condition::NonPrimary);
+    if is_cut_off { "reconnect or restart" } else { "start or restart" }
+}
+
 /// Says why a node may have writes that the cluster lacks, as in `it ran without Galera`.
 fn describe_divergence(node: &Node) -> &'static str {
     let Some(unique) = &node.unique else { return "the cluster's history" };

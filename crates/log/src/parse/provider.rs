@@ -221,6 +221,10 @@ mod tests {
         let recovered = Some(Event::RecoveredPosition { uuid: STATE_UUID.into(), seqno: 42 });
         assert_eq!(recovered_position(format!("Recovered position: {STATE_UUID}:42,0-1-7").as_bytes()), recovered);
         assert_eq!(recovered_position(format!("WSREP: Recovered position {STATE_UUID}:42").as_bytes()), recovered);
+        assert_eq!(
+            assigned_position(format!("Assigning {STATE_UUID}:42 to wsrep_start_position").as_bytes()),
+            recovered
+        );
         assert_eq!(recovered_position(format!("Recovered position from storage: {STATE_UUID}:42").as_bytes()), None);
     }
 

@@ -11,7 +11,7 @@ const MASK: &str = "***";
 const BOOTSTRAP_FLAG: &str = "--wsrep-new-cluster";
 
 /// With this variable, the entrypoint of Bitnami's image bootstraps a cluster.
-const BITNAMI_BOOTSTRAP: &str = "MARIADB_GALERA_CLUSTER_BOOTSTRAP=yes";
+const BITNAMI_BOOTSTRAP: &str = "MARIADB_GALERA_CLUSTER_BOOTSTRAP";
 
 /// The variable with which `mariadb-recovery` of Kolla-Ansible creates its container.
 const KOLLA_BOOTSTRAP: &str = "BOOTSTRAP_ARGS=--wsrep-new-cluster";
@@ -54,15 +54,12 @@ pub fn without_secrets(words: &[&str]) -> Vec<String> {
 /// Reduces a shell script to the words that the checks search for. A script that decides whether to bootstrap does not
 /// count as having the flag. Bitnami's chart sets its variable only if the release forces a bootstrap of one of the pods.
 fn summarize_script(script: &str) -> String {
-    let variable = script
-        .split_whitespace()
-        .any(|word| word != KOLLA_BOOTSTRAP && is_bootstrap_variable(word))
-        .then_some(BITNAMI_BOOTSTRAP);
+    let variable = script.split_whitespace().any(is_bitnami_bootstrap).then(|| format!("{BITNAMI_BOOTSTRAP}=yes"));
     let script = script.replace('_', "-");
     let is_conditional = script.split_whitespace().any(|word| ["if", "case", "&&", "||"].contains(&word));
     let flag = (!is_conditional).then_some(BOOTSTRAP_FLAG);
     let found = RECOVERY_WORDS.into_iter().chain(PORT_TEST_WORDS).chain(flag).filter(|word| script.contains(word));
-    Vec::from_iter([MASK].into_iter().chain(found).chain(variable)).join(" ")
+    Vec::from_iter([MASK].into_iter().chain(found).chain(variable.as_deref())).join(" ")
 }
 
 /// Splits an argument such as `--log-bin=db` into the name of the option, with underscores, and its value if it has one.
@@ -89,10 +86,12 @@ pub fn is_bootstrap_flag(word: &str) -> bool {
 
 /// Returns whether `assignment`, which is `NAME=VALUE`, makes an entrypoint bootstrap a new cluster.
 pub(super) fn is_bootstrap_variable(assignment: &str) -> bool {
-    let value = assignment.strip_prefix(BITNAMI_BOOTSTRAP.trim_end_matches("yes"));
-    let is_enabled =
-        |value: &str| ["yes", "true", "1"].iter().any(|on| value.trim_matches(['"', '\'']).eq_ignore_ascii_case(on));
-    assignment == KOLLA_BOOTSTRAP || value.is_some_and(is_enabled)
+    assignment == KOLLA_BOOTSTRAP || is_bitnami_bootstrap(assignment)
+}
+
+fn is_bitnami_bootstrap(assignment: &str) -> bool {
+    let Some((BITNAMI_BOOTSTRAP, value)) = assignment.split_once('=') else { return false };
+    ["yes", "true", "1"].iter().any(|on| value.trim_matches(['"', '\'']).eq_ignore_ascii_case(on))
 }
 
 /// Returns whether a word of a command recovers the position or passes one to the server.

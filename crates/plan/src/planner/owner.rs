@@ -1,10 +1,10 @@
-//! Plans for pods that an operator or a chart owns. It starts, stops and bootstraps their servers by itself, and reverts
+//! Plans for pods that an operator or a chart owns. The owner starts, stops and bootstraps their servers by itself, and reverts
 //! changes to their StatefulSet, so a plan protects the volumes, names the repairs and leaves the rest to it.
 
 use super::situation::Situation;
-use super::{Planner, is_trusted, must_rejoin};
+use super::{Planner, ids, is_trusted, must_rejoin};
 use crate::fault::RemedyStep;
-use crate::state::{ClusterState, Node};
+use crate::state::ClusterState;
 use crate::steps::Steps;
 use crate::{Action, Precondition, Step};
 
@@ -14,11 +14,11 @@ impl Planner<'_> {
         let steps = self.steps;
         let at_risk = self.select(|node| node.unique.is_some());
         if !at_risk.is_empty() {
-            self.push(Steps::take_snapshots(&at_risk));
+            self.push(Steps::take_snapshots(&ids(&at_risk)));
         }
         let unproven = self.select(|node| must_rejoin(node) && node.unique.is_none() && !node.is_data_proven);
         if self.situation.has_primary_component() && !unproven.is_empty() {
-            self.push(Steps::take_snapshots_before_repair(&unproven));
+            self.push(Steps::take_snapshots_before_repair(&ids(&unproven)));
         }
         if !self.situation.has_primary_component() && self.situation != Situation::Undecided {
             let stale = self.select(|node| self.has_stale_safe_flag(node));
@@ -29,12 +29,11 @@ impl Planner<'_> {
         if self.repair_and_restore_service(inspections).is_break() {
             return;
         }
-        self.remove_bootstrap_settings(|_| true);
 
         for node in self.select(|node| must_rejoin(node) && is_trusted(node)) {
             self.push(steps.await_restart_by_owner(&node));
         }
-        let untrusted: Vec<Node> = self.select(|node| !is_trusted(node));
+        let untrusted = self.select(|node| !is_trusted(node));
         if untrusted.is_empty() {
             self.verify();
         } else {
@@ -63,6 +62,7 @@ pub(super) fn without_changes_to_pods(state: &ClusterState, mut planned: Vec<Ste
     planned
 }
 
+/// Returns whether an action starts or stops a server, or belongs to the steps that save and replace its data.
 fn operates_pod(action: Action) -> bool {
     use Action::{
         Bootstrap, CloseVolume, Collect, Compare, CopyData, Decide, Dump, Fix, ForcePrimary, Inspect, MarkSafe, Merge,

@@ -5,9 +5,9 @@ use galera_rca_rules::tables::RunbookStage::{Rejoin, Verify};
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
-use super::{Advantage, Steps, describe_divergence, rerun_without};
+use super::{Advantage, Steps, describe_divergence, name_ways_to_join, rerun_without};
 use crate::fault::DataDifference;
-use crate::state::{Condition, Node, Position};
+use crate::state::{Node, Position};
 use crate::{Action, Outline, Step};
 use galera_rca_text::quote::node_argument;
 
@@ -69,11 +69,10 @@ impl Steps<'_> {
         nodes.map(|node| node.id.clone()).collect()
     }
 
-    /// Says what would make the nodes at risk join. A server without quorum does so as soon as its network is repaired.
+    /// Warns against anything that would make the nodes with data of their own join.
     fn warn_against_joins(self, sides: &[Node]) -> String {
         let at_risk = self.nodes_at_risk(sides);
-        let is_cut_off = |node: &Node| at_risk.contains(&node.id) && node.condition == Condition::NonPrimary;
-        let acts = if self.state.nodes.iter().any(is_cut_off) { "reconnect or restart" } else { "start or restart" };
+        let acts = name_ways_to_join(self.state.nodes.iter().filter(|node| at_risk.contains(&node.id)));
         format!("Do not {acts} {} yet: an SST would erase unique data.", format_name_list(&at_risk))
     }
 

@@ -6,7 +6,7 @@ use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
-use super::{Steps, describe_divergence, offer_to_give_up, role_of};
+use super::{Steps, describe_divergence, name_ways_to_join, offer_to_give_up, role_of};
 use crate::host::{BootstrapSetting, BootstrapSettingKind};
 use crate::state::{Condition, Node};
 use crate::{Action, NodeRole, Postcondition, Precondition, Question, Step, Subject};
@@ -23,7 +23,7 @@ impl<'a> Steps<'a> {
 
     pub(crate) fn keep_out(self, node: &Node) -> Step {
         let reason = describe_divergence(node);
-        let acts = if node.condition == Condition::NonPrimary { "reconnect or restart" } else { "start or restart" };
+        let acts = name_ways_to_join(std::iter::once(node));
         let text = format!("Do not {acts} the server, because {reason}. An SST would replace its data.");
         Step::new(Isolate, Action::Protect, text).on_node(role_of(node), node)
     }

@@ -12,8 +12,7 @@ use crate::{Action, Command, NodeRole, Step, Subject};
 
 impl Steps<'_> {
     /// Protects the rows that only `nodes` may have from the restart that their liveness probe causes.
-    pub(crate) fn take_snapshots(nodes: &[Node]) -> Step {
-        let ids = Vec::from_iter(nodes.iter().map(|node| node.id.clone()));
+    pub(crate) fn take_snapshots(nodes: &[NodeId]) -> Step {
         let text = "Take a snapshot of the data volume at once. The liveness probe restarts a server outside the primary \
                     component after about 30 seconds, and an SST then replaces its data. If the pod has restarted since \
                     the evidence ends, that has probably happened.";
@@ -21,17 +20,16 @@ impl Steps<'_> {
             .outlined(
                 "Snapshot the volume of {nodes} at once: the liveness probe will restart it, and an SST can follow.",
             )
-            .on(NodeRole::Diverged, &ids)
+            .on(NodeRole::Diverged, nodes)
     }
 
     /// Protects the data of `nodes`, which the owner will start without a guard as soon as they are repaired.
-    pub(crate) fn take_snapshots_before_repair(nodes: &[Node]) -> Step {
-        let ids = Vec::from_iter(nodes.iter().map(|node| node.id.clone()));
+    pub(crate) fn take_snapshots_before_repair(nodes: &[NodeId]) -> Step {
         let text = "Take a snapshot of the data volume. Nothing proves that the cluster has all of its rows, and the next \
                     start can end in an SST.";
         Step::new(Isolate, Action::Protect, text)
             .outlined("Snapshot the volume of {nodes}: its next start can end in an SST.")
-            .on(NodeRole::Joiner, &ids)
+            .on(NodeRole::Joiner, nodes)
     }
 
     /// Keeps the owner from bootstrapping `stale`, which is marked safe but is behind. Returns `None` if it would not.
@@ -65,10 +63,10 @@ impl Steps<'_> {
              time. The new pod gets an SST. Rows that only it had are then in the snapshot, and not in the cluster."
         );
         let step = Step { risk: Risk::DataLoss, ..Step::new(Rejoin, Action::Decide, text) };
-        let step = Step { nodes: nodes.iter().map(|node| node.id.clone()).collect(), role: NodeRole::Operator, ..step };
-        step.about(Subject::RestartByOwner).unless("When the pod is Ready:", vec![self.collect()])
+        step.once_for(nodes).about(Subject::RestartByOwner).unless("When the pod is Ready:", vec![self.collect()])
     }
 
+    /// Shows the position of each pod as its owner sees it.
     pub(crate) fn show_positions(self) -> Step {
         let step = Step::new(Rejoin, Action::Inspect, self.platform().note(Operation::ShowPositions));
         let first = self.state.nodes.get(..1).unwrap_or_default();
@@ -78,9 +76,9 @@ impl Steps<'_> {
     /// Ends a plan with the manager's way to bootstrap `node`, or else the one that a person finds.
     pub(crate) fn recover_cluster(self, node: Option<&NodeId>) -> Step {
         let shell = self.shell(node.unwrap_or(&NodeId::default()));
-        let has_command = !shell.commands(Operation::RecoverCluster).is_empty();
+        let commands = shell.commands(Operation::RecoverCluster);
         let choice = match node {
-            Some(node) if !has_command => format!("The pod to bootstrap is {node}."),
+            Some(node) if commands.is_empty() => format!("The pod to bootstrap is {node}."),
             Some(node) => format!("Do this only for {node}."),
             None => {
                 "Do this only for the pod with the highest seqno, once the positions of all pods are known.".to_owned()
@@ -90,7 +88,7 @@ impl Steps<'_> {
             "{} {choice} Take snapshots of the volumes first, because the data of the other nodes may be replaced.",
             shell.host.platform.note(Operation::RecoverCluster)
         );
-        let example = Command::joined(&shell.commands(Operation::RecoverCluster), "\n");
+        let example = Command::joined(&commands, "\n");
         let step = Step {
             example,
             risk: Risk::DataLoss,

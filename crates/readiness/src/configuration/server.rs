@@ -117,7 +117,7 @@ fn check_binlog_format(node: &NodeConfig) -> Option<CheckFinding> {
     let default = if node.other_product().is_some() { "ROW" } else { "MIXED" };
     let value = setting.map_or(default, |setting| &setting.value);
     // `flashback` forces the row format.
-    if value.eq_ignore_ascii_case("ROW") || node.server.is_on("flashback") {
+    if value == "ROW" || node.server.is_on("flashback") {
         return None;
     }
     Some(

@@ -131,11 +131,14 @@ fn correct_names_of_unseen_hosts(logs: &mut [&mut Log]) {
         let log = &logs[index];
         let own_name = log.identity.own_name().filter(|_| log.assigned_name.is_none() && !log.is_arbitrator());
         let (Some(name), Some(own_host)) = (own_name, host(log)) else { continue };
+        if short_host(name) == short_host(own_host) {
+            continue;
+        }
 
         let peers = log.facts.get(LogFact::ClusterAddress).unwrap_or_default();
         let is_listed = |wanted: &str| peers.split(',').any(|peer| short_host(host_of(peer)) == short_host(wanted));
-        let is_seen = logs.iter().filter_map(|other| host(other)).any(|host| short_host(host) == short_host(name));
-        if is_listed(name) && is_listed(own_host) && !is_seen {
+        let is_seen = || logs.iter().filter_map(|other| host(other)).any(|host| short_host(host) == short_host(name));
+        if is_listed(name) && is_listed(own_host) && !is_seen() {
             logs[index].identity.corrected_name = Some(own_host.to_owned());
         }
     }
