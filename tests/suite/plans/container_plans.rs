@@ -229,6 +229,8 @@ fn operators_and_charts_get_their_own_procedures() {
             let text = transcript(&steps);
             assert!(steps.iter().all(|step| !step.action.is_change()), "{text}");
             assert_phrases(&text, &[], &["set image", "kubectl scale", "patch statefulset"]);
+            let is_rebuilt = conditions.contains(&Detached) && manager != Manager::UnknownOwner;
+            assert_eq!(text.contains("delete its volume claim"), is_rebuilt, "{text}");
             let first = &steps[1].text;
             assert_eq!(first.contains("snapshot of the data volume"), conditions.contains(&Member), "{text}");
             assert_eq!(first.contains("liveness probe"), conditions.contains(&Detached), "{text}");

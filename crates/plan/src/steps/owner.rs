@@ -2,7 +2,7 @@
 
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::{Isolate, Rejoin};
-use galera_rca_rules::tables::platform::Operation;
+use galera_rca_rules::tables::platform::{Manager, Operation};
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
@@ -58,9 +58,16 @@ impl Steps<'_> {
     /// Ends a plan because the data of `nodes` must be replaced.
     pub(crate) fn rebuild_through_owner(self, nodes: &[Node]) -> Step {
         let names = format_name_list(&Vec::from_iter(nodes.iter().map(|node| &node.id)));
+        let method = match self.platform().manager {
+            Some(Manager::UnknownOwner) => {
+                " as the documentation of the operator or chart says. Make sure first that an empty pod joins the cluster, \
+                 and does not bootstrap a new one"
+            }
+            _ => ": delete its volume claim and then the pod, one pod at a time. The new pod gets an SST",
+        };
         let text = format!(
-            "Once a snapshot of its volume exists, rebuild {names}: delete its volume claim and then the pod, one pod at a \
-             time. The new pod gets an SST. Rows that only it had are then in the snapshot, and not in the cluster."
+            "Once a snapshot of its volume exists, rebuild {names}{method}. Rows that only it had are then in the snapshot, \
+             and not in the cluster."
         );
         let step = Step { risk: Risk::DataLoss, ..Step::new(Rejoin, Action::Decide, text) };
         step.once_for(nodes).about(Subject::RestartByOwner).unless("When the pod is Ready:", vec![self.collect()])
