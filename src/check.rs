@@ -278,7 +278,7 @@ impl CheckInputClassifier<'_, '_> {
                 let reason = "the file is a certificate or a key; pass it with --cert, --key or --ca";
                 self.session.add_problem(SessionProblem::unreadable(&path.to_string_lossy(), reason));
             }
-            InputKind::SavedState | InputKind::Status => {
+            InputKind::SavedState | InputKind::RecoveryStatus | InputKind::Status => {
                 let reader = open(&path)?.reader;
                 self.feed(node, path, reader)?;
             }

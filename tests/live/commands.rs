@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::{Command, Stdio};
 
+use galera_rca_rules::command::dialect::Dialect;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::{CaptureType, CommandClass};
 use galera_rca_rules::tables::config_checks;
@@ -91,7 +92,11 @@ fn each_command_runs() {
 
     let mut script = BTreeSet::new();
     for runner in [Supervisor::Systemd, Supervisor::Docker, Supervisor::Kubernetes] {
-        for platform in [false, true].map(|is_mysql| Platform { supervisor: runner, is_mysql, ..Platform::default() }) {
+        for platform in [Dialect::Mariadb, Dialect::Mysql84].map(|dialect| Platform {
+            supervisor: runner,
+            dialect,
+            ..Platform::default()
+        }) {
             let forms =
                 templates.iter().flat_map(|(run, _)| [Some(platform.adapt(run).run), platform.search_log_stream(run)]);
             script.extend(forms.flatten().map(|run| fill_template(&run, node) + "\n"));

@@ -172,3 +172,15 @@ fn long_running_all_scenarios_on_kubernetes() {
 fn long_running_all_scenarios_under_pacemaker() {
     run_selected_scenarios(Site::Pacemaker("bookworm"), 1);
 }
+
+/// Under a chart, the steps are for a person, so `helm/lab.sh` does what the printed words ask for.
+#[test]
+#[ignore = "needs root, installs Kubernetes and Helm, and takes ten minutes"]
+fn long_running_answers_under_helm_lose_no_row() {
+    require_root();
+    let lab = Lab::create(Site::Containers("helm"));
+    for scenario in ["full_outage", "forgotten_bootstrap_value", "lost_vote"] {
+        let transcript = lab.run(scenario, &[]).unwrap_or_else(|output| panic!("{scenario}:\n{output}"));
+        println!("== {scenario}\n{transcript}");
+    }
+}

@@ -12,6 +12,7 @@ use galera_rca_document::Document;
 use serde::{Deserialize, Serialize};
 
 use super::analysis::Request;
+use super::foreign_commands::{LabeledPlatform, LabeledProduct};
 use super::truth::{Expected, Fault, Forbidden, Truth};
 use super::{Sandbox, repo_root};
 
@@ -43,6 +44,10 @@ pub(crate) struct Incident {
     pub provider: Option<String>,
     pub openssl: Option<String>,
     pub transfer: Option<String>,
+    #[serde(default)]
+    pub platform: LabeledPlatform,
+    #[serde(default)]
+    pub product: LabeledProduct,
     /// What happened to the cluster.
     pub injected: String,
     #[serde(default)]

@@ -16,6 +16,7 @@ pub(crate) mod copies;
 pub(crate) mod episode;
 pub(crate) mod explanation_properties;
 pub(crate) mod follower;
+pub(crate) mod foreign_commands;
 pub(crate) mod incidents;
 pub(crate) mod known_misses;
 pub(crate) mod markers;

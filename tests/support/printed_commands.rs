@@ -65,6 +65,11 @@ pub(crate) fn violations(document: &Document) -> Vec<String> {
     problems
 }
 
+/// Returns the commands of the first screen, the full report and the runbook.
+pub(crate) fn commands(document: &Document) -> Vec<String> {
+    split(&render(document, WIDTHS[0])).0
+}
+
 fn render(document: &Document, width: usize) -> String {
     let (mut out, options) = (Vec::new(), TextOptions { width, color: true });
     screen::write(&mut out, document, options).expect("in memory");

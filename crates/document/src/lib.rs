@@ -206,6 +206,9 @@ pub struct Document {
     /// Says which container platform the commands of the headline's diagnosis assume, if only the logs suggest it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub assumption: Option<String>,
+    /// Whether the commands for an open failure are those for a host only because no input shows the platform.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub assumes_host: bool,
     /// The command that will show that the fix has worked. Present only if no check of the cause is left to run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub success_check: Option<SuccessCheck>,
@@ -839,6 +842,7 @@ impl Document {
             repairs: Repairs::default(),
             recovery: recovery::RecoverySummary::default(),
             assumption: None,
+            assumes_host: false,
             success_check: None,
         }
     }

@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use galera_rca_log::keyword_enum;
 use galera_rca_log::parse::event::{Event, OptionList};
 use galera_rca_log::parse::vocabulary::{TlsReason, TlsSide};
+use galera_rca_rules::tables::sign::{platform_signs, signs_in_line};
 
 keyword_enum! {
     @case "snake_case"
@@ -84,8 +85,10 @@ keyword_enum! {
         MysqlLines,
         /// Present if the log has lines of a container's entrypoint.
         EntrypointLines,
-        /// Present if the log has a path or the banner of Bitnami's image.
-        BitnamiLines,
+        /// The namespace in the lines of an operator.
+        Namespace,
+        /// The name of the resource that those lines are about.
+        OwnerResource,
         /// Present if the log begins with a command that has `--wsrep-new-cluster`. An entrypoint prints its command if
         /// it rejects the options.
         BootstrapCommand,
@@ -152,8 +155,6 @@ const MARKER_FACTS: &[(&str, LogFact)] = &[
     ("] [Entrypoint]", LogFact::EntrypointLines),
     (" --wsrep-new-cluster --", LogFact::BootstrapCommand),
     (" INFO  ==> ", LogFact::EntrypointLines),
-    ("/bitnami/mariadb/", LogFact::BitnamiLines),
-    ("Bitnami mariadb-galera", LogFact::BitnamiLines),
 ];
 
 /// Number of lines at the start of a file that are searched for markers.
@@ -163,6 +164,8 @@ const MAX_MARKER_LINES: u64 = 20;
 #[derive(Clone, Debug, Default)]
 pub struct LogFacts {
     values: Vec<(LogFact, String)>,
+    /// The indexes of the platform signs that were found in lines.
+    pub(crate) line_signs: Vec<usize>,
 }
 
 impl LogFacts {
@@ -212,6 +215,22 @@ impl LogFacts {
             if let Some(container) = kubectl_container(line) {
                 self.set(LogFact::KubectlContainer, container);
             }
+            self.observe_signs(line);
+        }
+    }
+
+    /// Records the platform signs in a line. Only the first lines of a file and the first match of each rule are searched.
+    pub(crate) fn observe_signs(&mut self, line: &[u8]) {
+        for index in signs_in_line(line) {
+            if !self.line_signs.contains(&index) {
+                self.line_signs.push(index);
+            }
+            if platform_signs()[index].is_beside_cluster {
+                let text = String::from_utf8_lossy(line);
+                for (field, fact) in [("namespace", LogFact::Namespace), ("name", LogFact::OwnerResource)] {
+                    self.set(fact, operator_field(&text, field).unwrap_or_default());
+                }
+            }
         }
     }
 
@@ -241,6 +260,12 @@ impl LogFacts {
 fn facts_of_kind(kind: &str, fields: &[&str]) -> Vec<(usize, LogFact)> {
     let rows = EVENT_FIELD_FACTS.iter().filter(|(row_kind, ..)| *row_kind == kind);
     rows.filter_map(|(_, field, fact)| Some((fields.iter().position(|name| name == field)?, *fact))).collect()
+}
+
+/// Returns the value of a field in a line of an operator, which has it as `name=db` or as `"name": "db"`.
+fn operator_field<'a>(line: &'a str, name: &str) -> Option<&'a str> {
+    let (_, rest) = line.rsplit_once(&format!(" {name}=")).or_else(|| line.rsplit_once(&format!("\"{name}\": \"")))?;
+    rest.split([' ', '"']).next()
 }
 
 /// Returns the container from the notice that `kubectl logs` prints for a pod with several containers.

@@ -50,6 +50,7 @@ pub mod recent;
 mod refusals;
 pub mod retain;
 mod runs;
+pub mod signs;
 pub mod state;
 pub mod statement;
 pub mod template;

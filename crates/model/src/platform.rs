@@ -1,12 +1,13 @@
 //! Determines whether a server runs under systemd, Docker or Kubernetes, and what manages it. The description of its
-//! container decides, or else the user, or else the format, path and content of its log. Commands are adapted to the
+//! container decides, or else the user, or else the format, path and signs of its log. Commands are adapted to the
 //! result.
 
 use std::collections::BTreeMap;
 
 use crate::facts::LogFact;
 use crate::log::{Log, LogFileStats};
-use crate::product::product_of_log;
+use crate::product::dialect_of_log;
+use crate::signs::{has_pod_as_peer, is_beside_cluster, peer_labels, signs_of};
 use galera_rca_log::format::LogFormat;
 use galera_rca_node::container::{
     ComposeService, Container, Engine, EngineContainer, MountSource, OperatorKind, Pod, Runtime,
@@ -14,11 +15,12 @@ use galera_rca_node::container::{
 use galera_rca_node::layout;
 use galera_rca_node::pod::SERVER_CONTAINERS;
 use galera_rca_node::supervision::{PacemakerResource, Supervision};
+use galera_rca_rules::command::dialect::Dialect;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::deployment::kolla;
-use galera_rca_rules::tables::maintenance::Product;
 use galera_rca_rules::tables::platform::Manager;
+use galera_rca_rules::tables::sign::{PlatformSign, platform_signs};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 
@@ -44,11 +46,14 @@ pub fn assign_platforms(
     let has_agent_lines = logs.iter().any(|log| has_pacemaker_lines(log, table));
     // Old lines of Pacemaker prove nothing where `collect` has looked for a resource.
     let has_pacemaker = hosts.resources().next().is_some() || (has_agent_lines && hosts.supervisions.is_empty());
-    // A rotated log can lack every sign of Kolla.
-    let has_kolla = logs.iter().any(|log| infer_platform(log, None).is_kolla());
+    // An excerpt or a rotated log can lack every sign of the platform that the other logs show.
+    let shown = Vec::from_iter(logs.iter().map(|log| infer_platform(log, None)));
+    let has_kolla = shown.iter().any(Platform::is_kolla);
+    let of_peers = shown.iter().find(|platform| !platform.is_host() && !platform.is_arbitrator);
 
-    for log in logs {
-        let inferred = infer_platform(log, None);
+    let operator = logs.iter().find(|log| is_beside_cluster(log)).map(|log| infer_platform(log, None));
+
+    for (log, inferred) in logs.iter_mut().zip(shown.iter().cloned()) {
         log.platform = match containers.iter().find(|(node, _)| *node == log.name()) {
             Some((_, container)) => {
                 Some(platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred))
@@ -56,10 +61,19 @@ pub fn assign_platforms(
             // Redaction needs the names of the namespace and the StatefulSet.
             None if !inferred.is_host() => (inferred.supervisor == Supervisor::Kubernetes).then_some(inferred),
             None if inferred.is_arbitrator => None,
+            None if let Some(Platform { manager, namespace, resource, .. }) =
+                operator.clone().filter(|_| inferred.is_assumed) =>
+            {
+                Some(Platform { manager, namespace, resource, ..infer_platform(log, Some(Supervisor::Kubernetes)) })
+            }
             None if has_kolla && inferred.is_assumed && !has_pacemaker => Some(kolla_platform(inferred)),
             None if has_pacemaker => Some(hosts.pacemaker_platform(log)),
             None if hosts.has_unknown_supervisor(log) => {
                 Some(Platform { manager: Some(Manager::Unknown), is_assumed: false, ..inferred })
+            }
+            None if let Some(peer) = of_peers.filter(|_| inferred.is_assumed) => {
+                let (manager, namespace, resource) = (peer.manager, peer.namespace.clone(), peer.resource.clone());
+                Some(Platform { manager, namespace, resource, ..infer_platform(log, Some(peer.supervisor)) })
             }
             None => None,
         };
@@ -126,15 +140,15 @@ pub fn detect_platform(log: &Log) -> Platform {
     log.platform.clone().unwrap_or_else(|| infer_platform(log, None))
 }
 
-/// Returns the platform of each node that has a log or a container. `is_mysql` applies to containers without
+/// Returns the platform of each node that has a log or a container. `dialect` applies to containers without
 /// a log. The result is empty if all nodes are hosts without a manager, whose commands do not name their node.
 pub fn container_platforms(
     logs: &[Log],
     containers: &[(&str, &Container)],
-    is_mysql: bool,
+    dialect: Dialect,
 ) -> BTreeMap<NodeId, Platform> {
     let mut platforms = BTreeMap::from_iter(logs.iter().map(|log| (log.node_id(), detect_platform(log))));
-    let inferred = platforms.values().next().cloned().unwrap_or_else(|| Platform { is_mysql, ..Platform::default() });
+    let inferred = platforms.values().next().cloned().unwrap_or_else(|| Platform { dialect, ..Platform::default() });
     for (node, container) in containers {
         let platform = || platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred);
         platforms.entry(NodeId::new(node)).or_insert_with(platform);
@@ -153,7 +167,7 @@ pub fn platform_of_container<'a>(
         target: safe_name(&container.name),
         has_own_volume: has_own_volume(container, &cluster),
         has_bootstrap_flag: is_described(container).then_some(container.bootstrap_flag.is_some()),
-        is_mysql: inferred.is_mysql,
+        dialect: inferred.dialect,
         is_arbitrator: inferred.is_arbitrator,
         ..Platform::default()
     };
@@ -318,8 +332,8 @@ fn chosen_platform(log: &Log, choice: PlatformChoice) -> Platform {
 fn infer_platform(log: &Log, supervisor: Option<Supervisor>) -> Platform {
     let common = Platform {
         is_assumed: true,
-        is_mysql: product_of_log(log).is_some_and(Product::is_mysql),
-        is_arbitrator: log.is_arbitrator(),
+        dialect: dialect_of_log(log),
+        is_arbitrator: log.is_arbitrator() && !is_beside_cluster(log),
         ..Platform::default()
     };
 
@@ -337,7 +351,7 @@ fn infer_platform(log: &Log, supervisor: Option<Supervisor>) -> Platform {
         Supervisor::Docker if suggests_kolla(log) => kolla_platform(common),
         Supervisor::Docker => Platform {
             supervisor: Supervisor::Docker,
-            manager: is_bitnami(log).then_some(Manager::BitnamiImage),
+            manager: signs_of(log).find_map(|sign| sign.container_manager),
             target: container_argument(file),
             ..common
         },
@@ -352,40 +366,36 @@ fn infer_pod_platform(log: &Log, file: &LogFileStats, common: Platform) -> Platf
         .clone()
         .or_else(|| log.facts.get(LogFact::KubectlContainer).map(str::to_owned))
         .filter(|name| is_safe_name(name) && SERVER_CONTAINERS.contains(&name.as_str()));
-    let namespace = pod_from_path(file).map(|(namespace, _)| namespace).or_else(|| namespace_of_peers(log));
+    let logged = || log.facts.get(LogFact::Namespace).filter(|name| is_safe_name(name));
+    let namespace =
+        pod_from_path(file).map(|(namespace, _)| namespace).or_else(|| namespace_of_peers(log)).or_else(logged);
     let platform = Platform {
         supervisor: Supervisor::Kubernetes,
-        target: pod_name(log, file),
+        target: pod_name(log, file).filter(|_| !is_beside_cluster(log)),
         namespace: namespace.map(str::to_owned),
         container,
         ..common
     };
 
-    let (manager, resource) =
-        if is_bitnami(log) { (Some(Manager::BitnamiChart), None) } else { infer_operator(log, &platform) };
+    let (manager, resource) = infer_owner(log, &platform);
     Platform { manager, resource, ..platform }
 }
 
-/// Returns whether a log has a path or the banner of Bitnami's image.
-fn is_bitnami(log: &Log) -> bool {
-    let mut paths = [LogFact::StateDir, LogFact::Provider].into_iter().filter_map(|fact| log.facts.get(fact));
-    log.facts.get(LogFact::BitnamiLines).is_some() || paths.any(|path| path.contains("/bitnami/"))
-}
-
-/// Recognizes an operator by the names that it gives to the cluster and its pods. Also returns its custom resource.
-fn infer_operator(log: &Log, platform: &Platform) -> (Option<Manager>, Option<String>) {
+/// Returns the operator or chart of a pod by the first sign that names one, and the name of the operator's resource.
+fn infer_owner(log: &Log, platform: &Platform) -> (Option<Manager>, Option<String>) {
     let set = platform.stateful_set().map(|(set, _)| set);
-    if log.facts.get(LogFact::ClusterName) == Some("mariadb-operator") {
-        return (Some(Manager::MariadbOperator), set.map(str::to_owned));
-    }
-    let resource = set.and_then(|set| set.strip_suffix("-pxc")).map(str::to_owned);
-    let is_percona = resource.is_some() || platform.container.as_deref() == Some("pxc");
-    (is_percona.then_some(Manager::PerconaOperator), resource)
-}
+    let without_suffix =
+        |sign: &PlatformSign| sign.stateful_sets.iter().find_map(|end| set?.strip_suffix(end.as_str()));
+    let has_names = |sign: &&PlatformSign| {
+        without_suffix(sign).is_some() || platform.container.as_ref().is_some_and(|own| sign.containers.contains(own))
+    };
+    let manager = signs_of(log).chain(platform_signs().iter().filter(has_names)).find_map(|sign| sign.pod_manager);
 
-/// Iterates over the labels of each host name in `wsrep_cluster_address`.
-fn peer_labels(log: &Log) -> impl Iterator<Item = Vec<&str>> {
-    log.facts.get(LogFact::ClusterAddress).unwrap_or_default().split(',').map(|peer| peer.split(['.', ':']).collect())
+    let resource = match manager {
+        Some(Manager::MariadbOperator) => set,
+        _ => platform_signs().iter().find_map(without_suffix),
+    };
+    (manager, log.facts.get(LogFact::OwnerResource).or(resource).and_then(safe_name))
 }
 
 /// Returns the namespace in a peer name such as `db-1.db.prod.svc.cluster.local`, if all such names agree.
@@ -398,35 +408,19 @@ fn namespace_of_peers(log: &Log) -> Option<&str> {
 
 fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
     let has_format = |formats: &[LogFormat]| formats.iter().any(|transport| transport.name() == file.format);
-    let has_service = log.facts.get(LogFact::ClusterAddress).is_some_and(|peers| peers.contains(".svc"));
     let is_first_process = || log.processes.iter().any(|process| process.pid == Some(1));
-    // A pod is reached as POD.SERVICE, and the service is usually named after the StatefulSet.
-    let has_pod_as_peer = peer_labels(log).any(|labels| match labels[..] {
-        [pod, service, ..] => {
-            is_stateful_set_pod(pod) && pod.rsplit_once('-').is_some_and(|(set, _)| service.starts_with(set))
-        }
-        _ => false,
-    });
+    let is_in_pod = file.is_from_pod
+        || (has_pod_as_peer(log) && is_first_process())
+        || (has_format(&[LogFormat::OperatorJson]) && is_stateful_set_pod(log.name()))
+        || has_format(&[LogFormat::Cri, LogFormat::FluentBit])
+        || pod_from_path(file).is_some();
     let is_in_container = file.container.is_some()
         || layout::container_from_path(&file.path).is_some()
         || has_format(&[LogFormat::DockerJson, LogFormat::ContainerPrefix])
-        || log.facts.get(LogFact::EntrypointLines).is_some()
-        || is_bitnami(log);
+        || suggests_kolla(log);
 
-    if file.is_from_pod
-        || has_service
-        || (has_pod_as_peer && is_first_process())
-        || log.facts.get(LogFact::KubectlContainer).is_some()
-        || (has_format(&[LogFormat::OperatorJson]) && is_stateful_set_pod(log.name()))
-        || has_format(&[LogFormat::Cri, LogFormat::FluentBit])
-        || pod_from_path(file).is_some()
-    {
-        Supervisor::Kubernetes
-    } else if is_in_container || suggests_kolla(log) {
-        Supervisor::Docker
-    } else {
-        Supervisor::Systemd
-    }
+    let by_file = [is_in_pod.then_some(Supervisor::Kubernetes), is_in_container.then_some(Supervisor::Docker)];
+    signs_of(log).map(|sign| sign.platform).chain(by_file).flatten().max().unwrap_or_default()
 }
 
 fn pod_name(log: &Log, file: &LogFileStats) -> Option<String> {

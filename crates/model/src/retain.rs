@@ -683,10 +683,10 @@ impl<'a> Summarizer<'a> {
         }
 
         let hit = BorrowedHit { file, line, time, text: &text[..text.len().min(MAX_LINE_BYTES)] };
-        let bursts =
-            self.log.bursts.entry(match_id).or_insert_with(|| {
-                CopyOnWrite::Owned(Box::new(empty_bursts(self.table, match_id, self.log.retention)))
-            });
+        let bursts = self.log.bursts.entry(match_id).or_insert_with(|| {
+            self.log.facts.observe_signs(hit.text);
+            CopyOnWrite::Owned(Box::new(empty_bursts(self.table, match_id, self.log.retention)))
+        });
         let is_cause = bursts.policy.is_cause;
         if is_cause && bursts.list.is_empty() {
             self.compactor.begin_epoch();

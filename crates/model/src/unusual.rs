@@ -12,6 +12,7 @@ use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::stack::Frame;
 use galera_rca_rules::schema::{Role, Rule, Severity};
 use galera_rca_rules::table::{RuleTable, Signature};
+use galera_rca_scan::block::is_shell_trace;
 use memchr::memmem;
 
 use crate::log::Log;
@@ -221,7 +222,7 @@ fn parse_alarming_line(
 
     let is_alarming = matches!(level, Some(Level::Error | Level::Warning)) || has_failure_word(message);
     let has_words = message.iter().filter(|byte| byte.is_ascii_lowercase()).count() > 3;
-    if !is_alarming || !has_words {
+    if !is_alarming || !has_words || is_shell_trace(text) {
         return None;
     }
 

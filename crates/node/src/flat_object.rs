@@ -6,6 +6,8 @@ use chrono::{DateTime, NaiveDateTime};
 use galera_rca_log::format::aggregator::yaml;
 use saphyr_parser::Event;
 
+use crate::container::command::is_part_of_bootstrap_variable;
+
 /// Maximum length of a field path in bytes, and maximum nesting depth. No real object exceeds it.
 const MAX_PATH_LEN: usize = 1024;
 
@@ -19,7 +21,9 @@ pub(crate) struct FlatObject(BTreeMap<String, (String, u64)>);
 impl FlatObject {
     /// Stores a value, unless it is null or belongs to a large part that nothing reads.
     pub(crate) fn set(&mut self, path: &str, value: &str, line: u64) {
-        let is_unused = path.contains("/env/") || path.starts_with("metadata/managedFields");
+        // Of an environment, only the variable that forces a bootstrap is read.
+        let is_other_variable = path.contains("/env/") && !is_part_of_bootstrap_variable(value);
+        let is_unused = is_other_variable || path.starts_with("metadata/managedFields");
         if self.0.len() < MAX_FIELDS && !is_unused && value != "null" {
             self.0.insert(path.to_owned(), (value.replace(char::is_control, " "), line));
         }
@@ -44,6 +48,15 @@ impl FlatObject {
         let prefix = format!("{path}/");
         let below = self.0.range(prefix.clone()..).next().filter(|(key, _)| key.starts_with(&prefix));
         self.0.get_key_value(path).or(below).map(|(key, _)| key.as_str())
+    }
+
+    /// Returns the keys of the map at `path`, in order.
+    pub(crate) fn keys(&self, path: &str) -> Vec<&str> {
+        let prefix = format!("{path}/");
+        let below = self.0.range(prefix.clone()..).map_while(|(key, _)| key.strip_prefix(&prefix));
+        let mut keys = Vec::from_iter(below.filter_map(|rest| rest.split('/').next()));
+        keys.dedup();
+        keys
     }
 
     /// Returns the paths of the items of the list at `path`.

@@ -7,6 +7,7 @@ use super::activity::{contains_host_metrics, contains_sessions};
 use super::status::parse_snapshots;
 use crate::certificate::description::is_description;
 use crate::configuration::option_file::{OptionFileLine, parse_lines};
+use crate::container::resource::is_recovery_status;
 
 /// Number of bytes at the start of an input that are used to classify it.
 pub const SNIFF_BYTES: usize = 64 << 10;
@@ -27,6 +28,8 @@ pub enum InputKind {
     Status,
     /// `grastate.dat` or `gvwstate.dat`, in which the provider saves the node's position and last primary view.
     SavedState,
+    /// The resource of an operator with the positions of its pods, or only its status.
+    RecoveryStatus,
     /// Certificates or a key in PEM format, or the description of such a file.
     Pem,
     /// Anything else. The log reader reports it if the input is not a log either.
@@ -42,6 +45,8 @@ pub fn detect_kind(head: &[u8]) -> InputKind {
         InputKind::Log
     } else if is_state_file(head) {
         InputKind::SavedState
+    } else if is_recovery_status(head) {
+        InputKind::RecoveryStatus
     } else if is_description(head) || (text.lines().any(|line| line.starts_with("-----BEGIN ")) && !is_log(head)) {
         InputKind::Pem
     } else if is_snapshot(head) {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::NaiveDateTime;
 use memchr::memmem;
 
-use crate::container::{SavedContainer, saved};
+use crate::container::{SavedContainer, operator_of_kind, saved};
 use crate::flat_object::{FlatObject, for_each_object};
 
 /// Names that operators and Helm charts give to the server's container. Sidecar containers can exit without harm.
@@ -117,16 +117,22 @@ impl FlatObject {
         })
     }
 
-    /// Converts a Kubernetes `Event` object, if it concerns a pod as a whole or its server container. A repeated event
-    /// gives its first and its last occurrence.
+    /// Converts a Kubernetes `Event` object, if it concerns a pod as a whole, its server container or an operator's
+    /// resource. A repeated event gives its first and its last occurrence.
     fn kubernetes_events(&self) -> impl Iterator<Item = PodEvent> {
         let container = self.text("involvedObject/fieldPath").and_then(|path| path.split(['{', '}']).nth(1));
-        let is_relevant = self.text("involvedObject/kind") == Some("Pod")
-            && container.is_none_or(|name| SERVER_CONTAINERS.contains(&name));
-        ["firstTimestamp", "lastTimestamp", "eventTime"].into_iter().filter(move |_| is_relevant).filter_map(|field| {
-            let text = format!("kubelet: {}", self.text("message")?);
-            self.to_pod_event("involvedObject", "message", self.time(field)?, text)
-        })
+        let kind = self.text("involvedObject/kind").unwrap_or_default();
+        let is_of_operator = operator_of_kind(kind).is_some();
+        let is_relevant =
+            is_of_operator || (kind == "Pod" && container.is_none_or(|name| SERVER_CONTAINERS.contains(&name)));
+        // A process id makes the log parser accept any program of the host.
+        let source = if is_of_operator { "operator[1]" } else { "kubelet" };
+        ["firstTimestamp", "lastTimestamp", "eventTime"].into_iter().filter(move |_| is_relevant).filter_map(
+            move |field| {
+                let text = format!("{source}: {}", self.text("message")?);
+                self.to_pod_event("involvedObject", "message", self.time(field)?, text)
+            },
+        )
     }
 
     /// Returns the exit of a Docker or Podman container, if its exit code is not 0.

@@ -63,7 +63,7 @@ pub fn parse(text: &str) -> Option<StateFile> {
     Some(StateFile::Saved(SavedState { uuid, seqno, safe_to_bootstrap }))
 }
 
-fn is_uuid(text: &str) -> bool {
+pub(crate) fn is_uuid(text: &str) -> bool {
     text.len() == 36 && text.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-')
 }
 

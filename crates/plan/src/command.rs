@@ -4,8 +4,10 @@ use std::borrow::Borrow;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Deref;
+use std::sync::LazyLock;
 
 use galera_rca_text::fill::{CommandValues, bind, fill_with};
+use regex::{Captures, Regex};
 use serde::{Deserialize, Serialize};
 
 use crate::sizes::UNKNOWN_DATADIR;
@@ -63,6 +65,26 @@ impl Command {
             open_values.insert("datadir".to_owned());
         }
         Self { text: filled.text, open_values, ..Self::default() }
+    }
+
+    /// Reads a command of a procedure's table, which marks each value as `<name>`. `known` has the shell words for those
+    /// values that the evidence shows, and the others stay open.
+    pub(crate) fn from_procedure(template: &str, known: &[(&str, String)]) -> Self {
+        static PLACEHOLDER: LazyLock<Regex> =
+            LazyLock::new(|| Regex::new("'<(?<quoted>[a-z_]+)>'|<(?<bare>[a-z_]+)>").expect("a valid pattern"));
+
+        let mut open_values = BTreeSet::new();
+        let text = PLACEHOLDER.replace_all(template, |found: &Captures<'_>| {
+            let name = found.name("quoted").or(found.name("bare")).map_or("", |name| name.as_str());
+            let Some((_, word)) = known.iter().find(|(own, _)| *own == name) else {
+                open_values.insert(name.to_owned());
+                return found[0].to_owned();
+            };
+            // The paths of a save are derived from that of the data directory.
+            open_values.extend(word.contains(UNKNOWN_DATADIR).then(|| "datadir".to_owned()));
+            word.clone()
+        });
+        Self { text: text.into_owned(), open_values, ..Self::default() }
     }
 
     /// Prints `lines` as one command that stops at the first failure.

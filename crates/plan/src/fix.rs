@@ -587,7 +587,8 @@ impl Operation<'_> {
             command_count,
             diff,
             explanation: explanation.to_owned(),
-            recommended: step.recommended.clone(),
+            // The plan for `--keep` would only repeat the procedure of an owner.
+            recommended: step.recommended.clone().filter(|_| step.subject != Some(Subject::RecoveryByOwner)),
             changes: self.steps.iter().filter_map(|step| step.change().cloned()).collect(),
             precondition: step.precondition,
             questions: self.questions(),
@@ -659,8 +660,7 @@ impl Operation<'_> {
 
         // In a typed change, the name of a node can only be part of a value.
         let is_prose = matches!(step.change(), None | Some(Change::Manual { .. }));
-        let has_place = step.begins_with_place() && *text == step.text && step.nodes.len() == nodes.len();
-        if has_place || nodes.iter().all(|node| is_prose && mentions(text, node.name())) {
+        if nodes.iter().all(|node| is_prose && mentions(text, node.name())) {
             text.clone()
         } else {
             format!("On {place}: {text}")

@@ -15,6 +15,7 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_model::platform::{detect_platform, platform_of_container};
+use galera_rca_model::signs::is_beside_cluster;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::address::HostAndPort;
 use galera_rca_node::container::DEFAULT_DATADIRS;
@@ -151,7 +152,7 @@ impl ClusterState {
                 continue;
             };
 
-            let is_in_model = model.nodes().any(|node| node.id() == id);
+            let is_in_model = model.present_states().any(|(node, _)| node.id() == id);
             if !is_in_model && self.nodes.iter().all(|node| node.id != id) {
                 self.nodes.push(Node { id: id.clone(), condition: Condition::Unreachable, ..Node::default() });
             }
@@ -311,6 +312,7 @@ impl ClusterState {
     fn add_platforms(&mut self, model: &ClusterModel<'_>) {
         let first_log = model.nodes().find_map(|node| model.log_of(node));
         let inferred = first_log.map(|log| detect_platform(log).without_target()).unwrap_or_default();
+        self.operator_platform = model.logs().iter().find(|log| is_beside_cluster(log)).map(detect_platform);
         let containers = Vec::from_iter(model.nodes().filter_map(|node| Some((node.id(), node.live.container?))));
         for (id, container) in &containers {
             let platform = platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred);

@@ -154,7 +154,7 @@ pub struct Step {
     /// The state that the preceding steps have established, and that this step requires.
     pub precondition: Precondition,
     pub text: String,
-    /// The part of `text` that only gives reasons or details, which the short runbook leaves out.
+    /// Sentences after `text` that only give reasons or details, which the short runbook leaves out.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub explanation: String,
     /// The commands to run on each of `nodes`, in order. Each works in a new shell. Empty if a person must carry out
@@ -261,6 +261,8 @@ pub enum Subject {
     RestartByOwner,
     /// The bootstrap of a pod that its operator would make.
     BootstrapByOwner,
+    /// The procedure with which the owner of the pods bootstraps one.
+    RecoveryByOwner,
 }
 
 /// How FIX shows a step.
@@ -297,9 +299,9 @@ impl Step {
         self.action == Action::Inspect && has_test && self.role != NodeRole::Member
     }
 
-    /// Returns whether `text` begins with the place of the step, so that no report may put that in front of it again.
-    pub fn begins_with_place(&self) -> bool {
-        self.text.starts_with(&format!("On {}, ", self.on))
+    /// Returns `text`, followed by the explanation if there is one.
+    pub fn explained_text(&self) -> String {
+        if self.explanation.is_empty() { self.text.clone() } else { format!("{} {}", self.text, self.explanation) }
     }
 
     /// Iterates over the branches that are specific to this step.

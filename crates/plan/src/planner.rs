@@ -144,7 +144,8 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
 /// Adds to `planned`, which follows the steps `earlier`, the guards, the safeguards and the temporary pods that it needs.
 fn finish(state: &ClusterState, earlier: &[Step], planned: Vec<Step>) -> Vec<Step> {
     let planned = safety::with_start_guards(state, earlier, Steps::with_lasting_changes(planned));
-    Steps::new(state).with_open_volumes(safety::with_safeguards(state, earlier, planned))
+    let planned = owner::without_changes_to_pods(state, safety::with_safeguards(state, earlier, planned));
+    Steps::new(state).with_open_volumes(planned)
 }
 
 /// Returns the plan without the steps that [`finish`] adds.

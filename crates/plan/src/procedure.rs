@@ -1,6 +1,8 @@
 //! Completes the procedures. Their steps that start a joiner, and that save, clear and read the data of a node, are those of
 //! a recovery plan. They come from the node's [`crate::layout::DataLayout`], and have the same guards.
 
+use std::collections::BTreeSet;
+
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::{DataTask, Procedure, RunbookStage, RunbookStep};
 use galera_rca_text::node_id::NodeId;
@@ -59,28 +61,62 @@ pub fn with_evidence(procedure: &Procedure, state: &ClusterState) -> Result<Proc
     Ok(complete(procedure, steps, &nodes))
 }
 
-/// Supplies the commands for `nodes`, in which a node without a name stands for all that the evidence does not show.
-fn complete(procedure: &Procedure, steps: Steps<'_>, nodes: &[Node]) -> Procedure {
-    let mut completed = Procedure { steps: Vec::new(), ..procedure.clone() };
-    if let Some(save) = procedure.steps.iter().find(|step| step.task == Some(DataTask::Save)) {
-        completed.steps = for_each_node(save, nodes, |node| Vec::from_iter(check_layout(procedure, save, steps, node)));
+/// A step of a procedure whose commands still know which values they lack.
+#[derive(Clone, PartialEq)]
+struct DraftStep {
+    /// The step without its commands.
+    wording: RunbookStep,
+    run: Vec<Command>,
+}
+
+impl DraftStep {
+    /// Reads a step of the table, and inserts the `known` values into its commands.
+    fn new(template: &RunbookStep, known: &[(&str, String)]) -> Self {
+        let run = template.run.iter().map(|command| Command::from_procedure(command, known)).collect();
+        Self { wording: RunbookStep { run: Vec::new(), task: None, ..template.clone() }, run }
     }
 
+    fn running(&self, run: Vec<Command>) -> Self {
+        Self { wording: self.wording.clone(), run }
+    }
+
+    /// Converts a step of a plan into one at the stage and the place of this one, with `text`. Its postcondition becomes a
+    /// last command.
+    fn replaced_by(&self, step: Step, text: String) -> Self {
+        let (mut run, mut check) = (step.run, "no command has failed".to_owned());
+        if let Some(postcondition) = step.postcondition {
+            check = format!("the last command prints '{}'", postcondition.expected_words.join(" "));
+            run.push(postcondition.run);
+        }
+        Self { wording: RunbookStep { text, check, risk: step.risk, ..self.wording.clone() }, run }
+    }
+
+    fn finish(self) -> RunbookStep {
+        RunbookStep { run: self.run.iter().map(Command::to_string).collect(), ..self.wording }
+    }
+}
+
+/// Supplies the commands for `nodes`, in which a node without a name stands for all that the evidence does not show.
+fn complete(procedure: &Procedure, steps: Steps<'_>, nodes: &[Node]) -> Procedure {
     let values = common_values(steps, nodes);
+    let mut drafts = Vec::new();
+    if let Some(save) = procedure.steps.iter().find(|step| step.task == Some(DataTask::Save)) {
+        let save = DraftStep::new(save, &values);
+        drafts = for_each_node(&save, nodes, |node| Vec::from_iter(check_layout(procedure, &save, steps, node)));
+    }
     for step in &procedure.steps {
-        let step = with_values(step, &values);
+        let draft = DraftStep::new(step, &values);
         match step.task {
-            Some(task) => {
-                completed.steps.extend(for_each_node(&step, nodes, |node| carry_out(task, &step, steps, node)))
-            }
-            None => completed.steps.push(step),
+            Some(task) => drafts.extend(for_each_node(&draft, nodes, |node| carry_out(task, &draft, steps, node))),
+            None => drafts.push(draft),
         }
     }
 
-    completed.placeholders.extend(placeholders::describe("peers", &steps.cluster_shell()));
-    let commands = Vec::from_iter(completed.steps.iter().flat_map(|step| &step.run));
-    completed.placeholders.retain(|own| commands.iter().any(|command| command.contains(&format!("<{}>", own.name))));
-    completed
+    let open = BTreeSet::from_iter(drafts.iter().flat_map(|draft| &draft.run).flat_map(Command::open_values));
+    let mut placeholders = procedure.placeholders.clone();
+    placeholders.extend(placeholders::describe("peers", &steps.cluster_shell()));
+    placeholders.retain(|own| open.contains(own.name.as_str()));
+    Procedure { steps: drafts.into_iter().map(DraftStep::finish).collect(), placeholders, ..procedure.clone() }
 }
 
 /// Returns the values of [`placeholder_values`] that all `nodes` have, as shell words.
@@ -95,37 +131,17 @@ fn common_values(steps: Steps<'_>, nodes: &[Node]) -> Vec<(&'static str, String)
     common
 }
 
-/// Inserts `values` into a step of the table. Each command gets only one of them, because a second replacement could
-/// change an untrusted path that the first has inserted.
-fn with_values(template: &RunbookStep, values: &[(&str, String)]) -> RunbookStep {
-    let mut step = template.clone();
-    for command in &mut step.run {
-        if let Some((placeholder, word)) = values.iter().find(|(placeholder, _)| command.contains(placeholder)) {
-            *command = command.replace(placeholder, word);
-        }
-    }
-    step
-}
-
-/// Returns the quoted placeholders of the table that depend on the layout, each with its value on `node`.
+/// Returns the placeholders of the table that depend on the layout, each with its value on `node`.
 fn placeholder_values(steps: Steps<'_>, node: &Node) -> [(&'static str, String); 3] {
     let saver = steps.saver(node);
     let datadir = saver.layout().datadir.clone().unwrap_or_else(|| UNKNOWN_DATADIR.to_owned());
     let state_directory = saver.layout().state_dir.clone().unwrap_or_else(|| datadir.clone());
-    [
-        ("'<datadir>'", datadir),
-        ("'<state_directory>'", state_directory),
-        ("'<saved_binlog>'", saver.saved_binary_logs()),
-    ]
+    [("datadir", datadir), ("state_directory", state_directory), ("saved_binlog", saver.saved_binary_logs())]
 }
 
 /// Returns the steps that `build` makes from `template` for each node. Nodes with the same steps share them.
-fn for_each_node(
-    template: &RunbookStep,
-    nodes: &[Node],
-    build: impl Fn(&Node) -> Vec<RunbookStep>,
-) -> Vec<RunbookStep> {
-    let mut groups: Vec<(Vec<&str>, Vec<RunbookStep>)> = Vec::new();
+fn for_each_node(template: &DraftStep, nodes: &[Node], build: impl Fn(&Node) -> Vec<DraftStep>) -> Vec<DraftStep> {
+    let mut groups: Vec<(Vec<&str>, Vec<DraftStep>)> = Vec::new();
     for node in nodes {
         let (name, own) = (if node.id == NodeId::default() { "any other node" } else { node.id.name() }, build(node));
         match groups.iter_mut().find(|(_, steps)| *steps == own) {
@@ -136,18 +152,21 @@ fn for_each_node(
 
     let mut steps = Vec::new();
     for (names, own) in &groups {
-        let on = match template.on.as_str() {
-            _ if groups.len() == 1 => template.on.clone(),
+        let on = match template.wording.on.as_str() {
+            _ if groups.len() == 1 => template.wording.on.clone(),
             "every" => format_name_list(names),
             role => format!("{role}, if that is {}", names.join(" or ")),
         };
-        steps.extend(own.iter().map(|step| RunbookStep { on: on.clone(), ..step.clone() }));
+        for mut step in own.iter().cloned() {
+            step.wording.on.clone_from(&on);
+            steps.push(step);
+        }
     }
     steps
 }
 
 /// Returns the first step of `procedure` for a node whose layout the evidence does not show.
-fn check_layout(procedure: &Procedure, save: &RunbookStep, steps: Steps<'_>, node: &Node) -> Option<RunbookStep> {
+fn check_layout(procedure: &Procedure, save: &DraftStep, steps: Steps<'_>, node: &Node) -> Option<DraftStep> {
     let check = steps.saver(node).check_layout(RunbookStage::Isolate)?;
     let hosts = if procedure.is_for_one_node { "HOST" } else { "HOST1 HOST2 HOST3" };
     let text = format!(
@@ -156,14 +175,14 @@ fn check_layout(procedure: &Procedure, save: &RunbookStep, steps: Steps<'_>, nod
          which prints the steps for that layout.",
         procedure.id
     );
-    Some(RunbookStep { text, ..as_procedure_step(check, save) })
+    Some(save.replaced_by(check, text))
 }
 
 /// Returns the steps that do the `task` of `template` on `node`.
-fn carry_out(task: DataTask, template: &RunbookStep, steps: Steps<'_>, node: &Node) -> Vec<RunbookStep> {
-    let running = |run: Vec<Command>| vec![RunbookStep { run: as_text(&run), task: None, ..template.clone() }];
+fn carry_out(task: DataTask, template: &DraftStep, steps: Steps<'_>, node: &Node) -> Vec<DraftStep> {
+    let running = |run: Vec<Command>| vec![template.running(run)];
     let start = |guard: StartGuard| {
-        let own = template.run.iter().map(Command::complete);
+        let own = template.run.iter().cloned();
         running(steps.start_for_procedure(node, guard).into_iter().chain(own).collect())
     };
     match task {
@@ -176,10 +195,10 @@ fn carry_out(task: DataTask, template: &RunbookStep, steps: Steps<'_>, node: &No
         DataTask::Save => {
             let mut saving = Vec::new();
             for step in steps.clear_for_backup(node) {
-                let lead_in = if saving.is_empty() { template.text.as_str() } else { "" };
+                let lead_in = if saving.is_empty() { template.wording.text.as_str() } else { "" };
                 let failure = step.branches.first().map_or("", |branch| &branch.text);
                 let text = format!("{lead_in} {} {failure}", step.text).trim().to_owned();
-                saving.push(RunbookStep { text, ..as_procedure_step(step, template) });
+                saving.push(template.replaced_by(step, text));
             }
             saving
         }
@@ -187,26 +206,11 @@ fn carry_out(task: DataTask, template: &RunbookStep, steps: Steps<'_>, node: &No
 }
 
 /// Makes the first command of `step` refuse unless the other nodes refuse connections.
-fn with_stopped_peers(mut step: RunbookStep, steps: Steps<'_>) -> RunbookStep {
+fn with_stopped_peers(mut step: DraftStep, steps: Steps<'_>) -> DraftStep {
     if let Some(bootstrap) = step.run.first_mut() {
         let mut lines = require_closed_ports(&steps.cluster_shell(), None, None);
-        lines.push(Line::Run(Command::complete(bootstrap.as_str())));
-        *bootstrap = Command::script(&lines).to_string();
+        lines.push(Line::Run(bootstrap.clone()));
+        *bootstrap = Command::script(&lines);
     }
-    RunbookStep { task: None, ..step }
-}
-
-fn as_text(commands: &[Command]) -> Vec<String> {
-    commands.iter().map(Command::to_string).collect()
-}
-
-/// Converts a step of a plan into one at the stage and the place of `template`. Its postcondition becomes a last command.
-fn as_procedure_step(step: Step, template: &RunbookStep) -> RunbookStep {
-    let (mut run, mut check) = (step.run, "no command has failed".to_owned());
-    if let Some(postcondition) = step.postcondition {
-        check = format!("the last command prints '{}'", postcondition.expected_words.join(" "));
-        run.push(postcondition.run);
-    }
-
-    RunbookStep { text: step.text, run: as_text(&run), check, risk: step.risk, task: None, ..template.clone() }
+    step
 }

@@ -8,7 +8,7 @@ use galera_rca_model::platform::{is_safe_name, is_stateful_set_pod};
 use galera_rca_node::container::DEFAULT_DATADIRS;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::storage::Storage;
-use galera_rca_rules::command::platform::{Platform, Supervisor};
+use galera_rca_rules::command::platform::Supervisor;
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::platform::{LineTemplate, Manager, Operation};
 use galera_rca_text::fill::CommandValues;
@@ -140,7 +140,7 @@ impl Shell {
     /// Returns the command that runs SQL. The statement is a template without untrusted text, and without characters that
     /// are special inside double quotes.
     pub(crate) fn sql(&self, statement: &str) -> Command {
-        let arguments = format!("-e \"{statement}\"");
+        let arguments = format!("-e \"{}\"", self.host.platform.dialect.translate(statement));
         let operation = self.host.platform.client_operation(&arguments);
         self.commands_with(operation, &arguments, CommandValues::new()).pop().unwrap_or_default()
     }
@@ -149,7 +149,7 @@ impl Shell {
     /// plugin's variable, with `plugin_value`.
     pub(crate) fn set_provider_option(&self, option: &'static str, plugin_value: &'static str) -> Command {
         let classic = self.sql(&format!("SET GLOBAL wsrep_provider_options='{option}=1'"));
-        if self.host.platform.is_mysql || !self.host.may_have_provider_plugin {
+        if self.host.platform.is_mysql() || !self.host.may_have_provider_plugin {
             return classic;
         }
         let variable = option.replace('.', "_");
@@ -160,7 +160,7 @@ impl Shell {
     /// setting `wsrep_provider_options` fails with error 1210, and MySQL has no `FLUSH SSL`. Outside a primary component,
     /// `FLUSH SSL` fails with error 1047, so it is only for a server that `is_member`.
     pub(crate) fn reload_tls(&self, is_member: bool) -> Command {
-        if is_member && self.host.may_have_provider_plugin && !self.host.platform.is_mysql {
+        if is_member && self.host.may_have_provider_plugin && !self.host.platform.is_mysql() {
             return self.sql("FLUSH SSL");
         }
         self.set_provider_option("socket.ssl_reload", "1")
@@ -308,7 +308,7 @@ fn assume_host(id: &NodeId, node: Option<&Node>, state: &ClusterState) -> Host {
     let platform = match (state.platforms.get(id), model) {
         (Some(collected), _) => collected.clone(),
         (None, Some(model)) => model.platform.without_target(),
-        (None, None) => Platform::default(),
+        (None, None) => state.operator_platform.clone().unwrap_or_default(),
     };
 
     // The pods of a StatefulSet have the same paths, and so have the containers of Kolla.

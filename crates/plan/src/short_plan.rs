@@ -34,9 +34,7 @@ fn shorten_steps(steps: &[Step]) -> Vec<Step> {
 fn shorten_step(full: &Step) -> Step {
     let mut step = full.clone();
     step.branches.retain(|branch| is_needed(full, branch));
-    if !step.explanation.is_empty() {
-        step.text = step.text.replacen(&step.explanation, "", 1);
-    }
+    step.explanation.clear();
 
     let has_guard =
         step.question == Some(Question::JoinsByIst) || matches!(step.start_guard, Some(StartGuard::OwnCheck { .. }));

@@ -31,6 +31,8 @@ pub struct ClusterState {
     pub arbitrators: Vec<Node>,
     /// The platforms of the nodes whose containers were collected.
     pub platforms: BTreeMap<NodeId, Platform>,
+    /// The platform that the log of an operator or of one of its jobs shows.
+    pub operator_platform: Option<Platform>,
     /// The node that is safe to bootstrap according to the positions of all nodes, once they are all stopped.
     pub bootstrap: Option<NodeId>,
     /// The reasons why the positions do not prove such a node.
@@ -406,6 +408,16 @@ impl UniqueData {
 }
 
 impl ClusterState {
+    /// Returns the node with the highest seqno, if all nodes are stopped at known positions of one history.
+    pub(crate) fn most_advanced_node(&self) -> Option<&NodeId> {
+        let positions: Vec<_> =
+            self.nodes.iter().map(|node| Some((node.position.at_stop()?, node))).collect::<Option<_>>()?;
+        let (highest, node) = positions.iter().max_by_key(|(position, _)| position.seqno)?;
+        let is_one_history =
+            positions.iter().all(|(position, node)| position.uuid == highest.uuid && node.unique.is_none());
+        (is_one_history && !self.may_lack_nodes && !self.may_have_split).then_some(&node.id)
+    }
+
     /// Returns whether Pacemaker keeps bootstrapping a node and stopping it again.
     pub(crate) fn has_bootstrap_loop(&self) -> bool {
         self.nodes.iter().any(|node| node.is_in_bootstrap_loop)

@@ -410,8 +410,8 @@ fn is_same_instant_in_any_zone(left: Timestamp, right: Timestamp) -> bool {
 }
 
 /// Returns whether the line is `set -x` output of a script. A line like `+ grep 'some message' log` only quotes a
-/// message and must not match.
-pub(crate) fn is_shell_trace(line: &[u8]) -> bool {
+/// message, so it neither matches a rule nor is a lead.
+pub fn is_shell_trace(line: &[u8]) -> bool {
     let pluses = line.iter().take_while(|byte| **byte == b'+').count();
     pluses > 0 && line.get(pluses) == Some(&b' ')
 }

@@ -9,9 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use galera_rca_diagnosis::check::gaps::CollectionGap;
-use galera_rca_diagnosis::check::live::{
-    collection_observation, container_observation, supervision_observation, unit_observation,
-};
+use galera_rca_diagnosis::check::live::{collection_observation, supervision_observation, unit_observation};
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles};
 use galera_rca_input::{NodeDir, open, read_small_file};
 use galera_rca_model::cluster::live::Collection;
@@ -180,7 +178,7 @@ impl DiscoveredFiles {
             if let Some((container, files)) = container.as_mut().zip(node_files.configurations.get(existing_count)) {
                 container.infer_bootstrap_flag(&files.configuration);
             }
-            node_files.observations.extend(container.map(|container| container_observation(node, container)));
+            container.into_iter().for_each(|container| node_files.add_container(node, container));
         }
         unread
     }

@@ -82,7 +82,7 @@ impl PasteSplitter {
     fn keep(&mut self, part: Option<PastedFile>) {
         let is_node_file = |part: &PastedFile| {
             matches!(classify_small_file(&part.text), Some(FileKind::StateFile | FileKind::Status))
-                || part.is_option_file()
+                || matches!(detect_kind(&part.text), InputKind::Configuration | InputKind::RecoveryStatus)
         };
         if let Some(part) = part.filter(|part| self.kept_bytes < MAX_TOTAL_BYTES && is_node_file(part)) {
             self.kept_bytes += part.text.len();

@@ -36,6 +36,7 @@ use galera_rca_model::mixed::find_conflicting_identities;
 use galera_rca_model::platform::assign_platforms;
 use galera_rca_model::recent::MAX_LOGS;
 use galera_rca_model::retain::{Summarizer, TimeWindow};
+use galera_rca_model::signs::is_beside_cluster;
 use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
 use galera_rca_plan::bootstrap::decision::{BootstrapDecision, decide};
 use galera_rca_plan::bootstrap::evidence::{self, FileId, NodeStateFile, gather_evidence};
@@ -442,7 +443,7 @@ impl ScannedInputs {
         let largest_saved_view = self.node_files.saved_views.iter().map(|(_, view)| view.members.len()).max();
         let inputs = evidence::BootstrapInputs {
             state_files: self.node_files.state_files.clone(),
-            cluster_size: self.choices.size.max(largest_saved_view),
+            cluster_size: self.choices.size.max(largest_saved_view).max(self.node_files.size_in_resource()),
             excluded_nodes: without,
             file_ids: self.file_ids.clone(),
             containers: &Vec::from_iter(self.node_files.containers()),
@@ -646,7 +647,7 @@ fn flag_files_outside_window(window: TimeWindow, logs: &mut [Log]) -> bool {
 
 /// Adds a note to each log of a server that is not a cluster member.
 fn note_non_members(logs: &mut [Log]) {
-    for log in logs.iter_mut().filter(|log| !log.is_member()) {
+    for log in logs.iter_mut().filter(|log| !log.is_member() && !is_beside_cluster(log)) {
         let role = log.facts.get(LogFact::ReplicationRole).unwrap_or("replica");
         if let Some(file) = log.files.iter_mut().rfind(|file| file.lines > 0) {
             file.problems.push(format!("{}: this server is an asynchronous {role}, not a cluster member", file.path));

@@ -12,6 +12,7 @@ use galera_rca_node::certificate::description::{Origin, origin};
 use galera_rca_node::configuration::load::{
     Configuration, FileAccessError, OptionFileSource, TOO_LARGE, find_copy, load,
 };
+use galera_rca_node::container::resource::describe_recovering_pods;
 use galera_rca_node::kind::{InputKind, MAX_SMALL_FILE_BYTES, detect_kind};
 use galera_rca_node::state_file::{self, StateFile};
 use galera_rca_plan::bootstrap::evidence::NodeStateFile;
@@ -123,6 +124,11 @@ impl TextFiles {
                     }
                     None => unread.push((source.clone(), "the file is corrupt; copy it again from the node")),
                 },
+                InputKind::RecoveryStatus => {
+                    let pods = describe_recovering_pods(source, &text);
+                    unread.extend(pods.is_empty().then(|| (source.clone(), "the resource has no position of a pod")));
+                    pods.into_iter().for_each(|pod| node_files.add_container(&pod.name.clone(), pod));
+                }
                 InputKind::Pem if origin(bytes) == Origin::DamagedDescription => {
                     unread.push((source.clone(), DAMAGED_DESCRIPTION))
                 }
@@ -210,6 +216,7 @@ fn describe_kind(kind: &InputKind) -> &'static str {
         InputKind::Configuration => "option file",
         InputKind::Status => "status snapshot",
         InputKind::SavedState => "state file",
+        InputKind::RecoveryStatus => "recovery status of an operator",
         InputKind::Pem => "PEM file",
         InputKind::Log => "other text, read only if an option file refers to it",
     }

@@ -26,7 +26,7 @@ pub(super) enum Site {
     LargeHosts,
     /// Hosts with this Debian release, on which Pacemaker runs the servers.
     Pacemaker(&'static str),
-    /// `compose`, `kubernetes` or `ssh-containers`.
+    /// `compose`, `kubernetes`, `helm` or `ssh-containers`.
     Containers(&'static str),
 }
 
@@ -79,7 +79,7 @@ impl Site {
             Self::Containers(platform) => {
                 let tools = install(
                     "scripts/servers/container-tools",
-                    if platform == "kubernetes" { platform } else { "compose" },
+                    if matches!(platform, "kubernetes" | "helm") { "kubernetes" } else { "compose" },
                 );
                 (install("scripts/servers/systemd-root", "bookworm"), tools)
             }

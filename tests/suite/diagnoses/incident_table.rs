@@ -14,6 +14,7 @@ use galera_rca_rules::schema::Maturity;
 use galera_rca_rules::tables::{compare_rules, config_checks, stalls};
 
 use crate::support::analysis::scanner;
+use crate::support::foreign_commands;
 use crate::support::incidents::{
     DiagnosingCommand, Incident, Report, are_incidents_named, check_each, describe_failures, incident_directories,
     is_input_selected, selected_incidents,
@@ -232,6 +233,8 @@ fn examine(incident: &Incident) -> Findings {
 
     findings.compare(incident, name, &document, incident.truth.faults.as_deref(), &incident.expected);
     findings.definite_states = incident.truth.count_definite_answers(&document);
+    let foreign = foreign_commands::violations(&document, incident.platform, incident.product);
+    findings.misses.extend(foreign.iter().map(|problem| format!("{name}: {problem}")));
     let first_screen = render(&document, None);
     if incident.command == DiagnosingCommand::Analyze {
         let flaws = screen_properties::violations(&incident.directory, &document, &first_screen);

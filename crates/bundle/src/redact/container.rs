@@ -5,6 +5,7 @@
 
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::container::command::{is_bootstrap_flag, recovers_position};
+use galera_rca_node::container::resource::{ReportedPosition, ResourceStatus};
 use galera_rca_node::container::{
     ComposeService, Container, ContainerState, DescriptionLine, EngineContainer, EngineHost, Mount, MountSource,
     Operator, Pod, Probe, Runtime, STOP_IMAGE, StatefulSet,
@@ -197,12 +198,30 @@ impl ContainerRedactor<'_> {
             container_index: pod.container_index,
             stateful_set: pod.stateful_set.as_ref().map(|set| self.stateful_set(set)),
             is_outdated: pod.is_outdated,
-            operator: pod.operator.as_ref().map(|own| Operator { kind: own.kind, resource: self.name(&own.resource) }),
+            operator: pod.operator.as_ref().map(|own| self.operator(own)),
             is_ready: pod.is_ready,
             probe_kills: pod.probe_kills,
             run_as_user: pod.run_as_user,
             has_init_containers: pod.has_init_containers,
         }
+    }
+
+    fn operator(&mut self, operator: &Operator) -> Operator {
+        let status = &operator.status;
+        let position = status.position.as_ref().map(|own| {
+            let uuid = self.redactor.redact(&own.uuid);
+            let line = citation(format!("position: {uuid}:{}", own.seqno));
+            ReportedPosition { uuid, seqno: own.seqno, is_safe_to_bootstrap: own.is_safe_to_bootstrap, line }
+        });
+        let status = ResourceStatus {
+            suspension: status.suspension.as_ref().map(|_| citation("spec.suspend: true")),
+            forced_bootstrap: status.forced_bootstrap.as_ref().map(|_| citation("forceClusterBootstrapInPod")),
+            position,
+            choice: status.choice.as_ref().map(|_| citation("galeraRecovery.bootstrap.pod")),
+            has_chosen: status.has_chosen,
+            replicas: status.replicas,
+        };
+        Operator { kind: operator.kind, resource: self.name(&operator.resource), status }
     }
 
     fn stateful_set(&mut self, set: &StatefulSet) -> StatefulSet {

@@ -25,9 +25,11 @@ pub(crate) fn write(answer: Answer<'_>, recovery: Recovery) -> Document {
 
     let forecasts = answer.facts.situation.startup.iter();
     let startup = forecasts.map(|forecast| with_logged_faults(forecast, &causes, &answer.facts, &recovery)).collect();
-    // Most logs are from hosts, so only the recovery plan mentions that assumption.
     let platform = answer.first().map(|first| &answer.facts.details_of(first).platform);
     let assumption = platform.filter(|platform| !platform.is_host()).and_then(|platform| platform.assumption());
+    let is_open_failure = answer.first().is_some_and(|first| !first.is_resolved() && first.effect.is_some());
+    let hosts = recovery.repairs.state.nodes.iter().filter_map(|node| Some(&node.host.as_ref()?.platform));
+    let assumes_host = is_open_failure && platform.into_iter().chain(hosts).any(|own| own.is_host() && own.is_assumed);
 
     let Answer { facts, headline, service, leads, missing_logs } = answer;
     let Facts { situation, judgment, mut diagnoses, history, .. } = facts;
@@ -80,6 +82,7 @@ pub(crate) fn write(answer: Answer<'_>, recovery: Recovery) -> Document {
         fix: recovery.fix,
         recovery: recovery.summary,
         assumption,
+        assumes_host,
         success_check: recovery.success_check,
         invocation: Invocation::default(),
         original_screen: None,

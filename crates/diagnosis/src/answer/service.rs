@@ -63,7 +63,11 @@ impl Service {
         let unseen = model.service_of_unseen_hosts(ClusterId::MAIN).min(limit);
         let serves = nodes.iter().map(|status| status.serves).fold(unseen, Answer::max);
 
-        let is_asked = facts.is_open_failure() || raises_doubt_about_service(facts, serves);
+        // The resource of an operator can report a failure without the state of any server.
+        let has_failed_pods = facts.verdict == Verdict::Failure
+            && facts.now.is_empty()
+            && model.nodes().any(|node| node.live.container.is_some());
+        let is_asked = facts.is_open_failure() || has_failed_pods || raises_doubt_about_service(facts, serves);
         let mut is_dated = false;
         let writes = match serves {
             _ if !is_asked || facts.is_cluster_down() => None,
@@ -164,6 +168,9 @@ fn describe_writes(model: &ClusterModel<'_>, facts: &Assessment<'_>, nodes: &[&N
         Answer::Unknown => {
             let others = if open.is_empty() { "other nodes".to_owned() } else { join_as_prose(&open) };
             format!("Clients cannot write on {}, but perhaps on {others}.", join_as_prose(&out))
+        }
+        Answer::ProbablyNot if nodes.is_empty() => {
+            "Clients probably cannot write: no node is known to be in service.".to_owned()
         }
         Answer::ProbablyNot => {
             format!("Clients probably cannot write: {}.", describe_signs(&with_answer(Answer::ProbablyNot)))

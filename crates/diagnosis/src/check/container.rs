@@ -68,6 +68,7 @@ pub(super) fn failures(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     }
     findings.extend(missing_pods(&members));
     findings.extend(pods_without_servers(&members));
+    findings.extend(super::operator::findings(model));
     findings
 }
 

@@ -15,6 +15,7 @@ mod inconsistency;
 mod layout;
 pub mod live;
 pub mod node_files;
+mod operator;
 mod pacemaker;
 mod release;
 pub mod setting_differences;

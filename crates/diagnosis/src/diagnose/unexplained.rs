@@ -401,7 +401,7 @@ fn to_fault<'a>(
     let peer_platform = || Some(detect_platform(effects.model.logs().first()?).without_target());
     check.platform = own_platform.or_else(peer_platform).unwrap_or_default();
     let containers = Vec::from_iter(effects.model.nodes().filter_map(|node| Some((node.name, node.live.container?))));
-    check.containers = container_platforms(effects.model.logs(), &containers, false);
+    check.containers = container_platforms(effects.model.logs(), &containers, Default::default());
 
     let mut finding = crate::check::to_finding(check, Source::Model)?;
     finding.role = Some(Role::Symptom);

@@ -21,6 +21,8 @@ pub(crate) struct ExitEvidence {
     pub cause: ExitCause,
     pub log: LogId,
     pub hit: Hit,
+    /// Whether the line follows any end, so that only the lack of other lines makes it a sign of a kill.
+    pub follows_any_end: bool,
 }
 
 /// The exit evidence of each node.
@@ -52,13 +54,14 @@ pub(super) fn collect_exit_evidence<'a>(
             continue;
         }
 
+        let follows_any_end = compiled.rule.role == Role::Context;
         let evidence = exits.entry((log.cluster, log.name())).or_default();
         // A supervisor repeats its line while the server is down, and the first one is closest to the death.
         let is_refused_start = is_of_entrypoint(&burst.first);
         if (cause == ExitCause::Kill || is_refused_start) && burst.count > 1 {
-            evidence.push(ExitEvidence { cause, log: id, hit: burst.first.clone() });
+            evidence.push(ExitEvidence { cause, log: id, hit: burst.first.clone(), follows_any_end });
         }
-        evidence.push(ExitEvidence { cause, log: id, hit: burst.last().clone() });
+        evidence.push(ExitEvidence { cause, log: id, hit: burst.last().clone(), follows_any_end });
     }
     exits
 }
@@ -122,7 +125,7 @@ fn record_final_exit<'a>(model: &mut ClusterModel<'a>, node: NodeKey<'a>, log_id
     let has_served =
         log.last_process().is_some_and(|last| last.synced && last.is_running() && last.availability.in_group);
 
-    for ExitEvidence { cause, log: source, hit } in evidence {
+    for ExitEvidence { cause, log: source, hit, follows_any_end } in evidence {
         let is_last =
             if *source == log_id { Some(hit.position()) >= last_line } else { hit.instant() >= log.end_time() };
         if !is_last {
@@ -130,6 +133,8 @@ fn record_final_exit<'a>(model: &mut ClusterModel<'a>, node: NodeKey<'a>, log_id
         }
 
         let state = match cause {
+            // The server logs elsewhere, so it may have logged its shutdown.
+            ExitCause::Kill if *follows_any_end && log.last_process().is_none() => OperationalState::Down,
             ExitCause::Kill => OperationalState::Killed,
             ExitCause::Crash => OperationalState::Crashed,
             ExitCause::Abort => OperationalState::Aborted,

@@ -24,7 +24,7 @@ impl Comparison {
     /// container or pod of each node that runs in one.
     pub fn document_with(&self, options: &AnalysisOptions, containers: &BTreeMap<NodeId, Container>) -> Document {
         let described = Vec::from_iter(containers.iter().map(|(node, container)| (node.name(), container)));
-        let platforms = container_platforms(&[], &described, false);
+        let platforms = container_platforms(&[], &described, Default::default());
         let (situation, state) = self.describe(&platforms);
 
         let model = ClusterModel::without_logs();

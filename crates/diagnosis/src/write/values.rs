@@ -304,7 +304,7 @@ impl<'a> MatchPlaceholders<'a> {
 
     /// Returns the target for a command that runs on a client, which is outside the containers of the cluster.
     fn client_target(&self) -> CommandTarget {
-        let platform = Platform { is_mysql: self.platform().is_mysql, ..Platform::default() };
+        let platform = Platform { dialect: self.platform().dialect, ..Platform::default() };
         let first = TargetNode { platform, ..self.target_node(self.observer()) };
         CommandTarget {
             description: run_on_label(RunOn::Client).to_owned(),

@@ -106,7 +106,7 @@ pub struct CollectOptions<'a> {
 /// The local command that has printed a log of a container.
 #[derive(Clone)]
 pub(super) struct ContainerLog {
-    pub(super) file_name: &'static str,
+    pub(super) file_name: String,
     pub(super) argv: Vec<String>,
     pub(super) stderr_mode: StderrMode,
 }
@@ -206,7 +206,7 @@ impl NodeBundle {
             Ok(output) if output.file.metadata().is_ok_and(|metadata| metadata.len() == 0) => {}
             Ok(output) => {
                 self.has_log = true;
-                self.add_log(log.file_name, output);
+                self.add_log(&log.file_name, output);
                 self.container_logs.push(log);
             }
             Err(ToolError::Io(error))

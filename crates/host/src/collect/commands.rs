@@ -59,10 +59,9 @@ pub(super) const VARIABLES_QUERY: &str = "SHOW GLOBAL VARIABLES WHERE Variable_n
 
 pub(super) const STATUS_QUERY: &str = "SHOW GLOBAL STATUS";
 
-/// Selects sessions, transactions and locks. `METADATA_LOCK_INFO` is last, because it exists only if its plugin is loaded.
+/// Selects sessions, transactions and locks.
 pub(super) const SESSIONS_QUERY: &str = "SHOW PROCESSLIST; SELECT CURRENT_TIMESTAMP AS now, 'INNODB_TRX' AS follows; \
     SELECT trx_id, trx_state, trx_started, trx_mysql_thread_id, trx_rows_locked, trx_rows_modified \
     FROM information_schema.INNODB_TRX; \
     SELECT MIN(requesting_trx_id) AS requesting_trx_id, blocking_trx_id FROM information_schema.INNODB_LOCK_WAITS \
-    GROUP BY blocking_trx_id; SHOW OPEN TABLES WHERE In_use > 0; \
-    SELECT THREAD_ID, LOCK_MODE, TABLE_SCHEMA, TABLE_NAME FROM information_schema.METADATA_LOCK_INFO";
+    GROUP BY blocking_trx_id; SHOW OPEN TABLES WHERE In_use > 0";

@@ -269,7 +269,7 @@ impl SelectedContainer {
             bundle.append_text("hostname", &format!("{node_name}\n"))?;
         }
         let log_of = |range: String| ContainerLog {
-            file_name: "current.log",
+            file_name: "current.log".to_owned(),
             argv: tool.argv(&["logs", &range, name]),
             stderr_mode: StderrMode::Merged,
         };

@@ -284,13 +284,13 @@ impl NodeCollector<'_> {
     /// Adds the lines that the server has logged since its logs were collected.
     pub(super) fn collect_new_lines(&mut self) -> io::Result<()> {
         for log in self.bundle.container_logs.clone() {
-            let (Ok(output), Some(copy)) = (log.fetch(self.options), self.bundle.files.get(Path::new(log.file_name)))
+            let (Ok(output), Some(copy)) = (log.fetch(self.options), self.bundle.files.get(Path::new(&log.file_name)))
             else {
                 continue;
             };
             // After a rotation or a restart, the output lacks the lines of the copy.
             if output.file.metadata()?.len() > copy.metadata()?.len() / 2 {
-                self.bundle.add_file(Path::new(log.file_name), output.file);
+                self.bundle.add_file(Path::new(&log.file_name), output.file);
             }
         }
         let logs = std::mem::take(&mut self.logs.0);

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use galera_rca_node::container::{Container, Runtime, SavedContainer};
+use galera_rca_node::container::{Container, Runtime, SavedContainer, operator_of_kind};
 use galera_rca_node::gaps::POD_NOT_CREATED;
 use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_node::pod::SERVER_CONTAINERS;
@@ -42,6 +42,8 @@ pub struct ClusterPods {
     pods: Vec<Value>,
     stateful_sets: Result<Value, ToolError>,
     events: Result<Value, ToolError>,
+    /// The custom resource that owns the StatefulSet, if that is one of a known operator.
+    resource: Option<Result<Value, ToolError>>,
     /// The names of the existing pods, and of those that the StatefulSet has yet to create or has been scaled down from.
     pub names: Vec<String>,
 }
@@ -87,8 +89,12 @@ impl ClusterPods {
             shell::read_text(&output).lines().next().map(str::to_owned)
         };
         let context = option_value(kubectl, "--context").or_else(current_context);
+        let owner = sets().filter(|set| selected.contains(name_of(set))).find_map(owning_resource);
+        let resource =
+            owner.map(|owner| shell::run_for_json(&[kubectl, &["get", &owner, "-o", "json"]].concat(), observer));
+        let events = get("events");
         let kubectl = kubectl.iter().map(|word| (*word).to_owned()).collect();
-        Ok(Self { kubectl, context, pods, stateful_sets, events: get("events"), names })
+        Ok(Self { kubectl, context, pods, stateful_sets, events, resource, names })
     }
 
     /// Returns the way into the server's container of a pod.
@@ -121,13 +127,16 @@ impl ClusterPods {
         let Some(pod) = pod else { return Ok(bundle.into()) };
         let errors = [&self.stateful_sets, &self.events].into_iter().filter_map(|list| list.as_ref().err());
         bundle.gaps.extend(errors.map(ToolError::to_string));
+        if let Some(Err(error)) = &self.resource {
+            bundle.notices.push(format!("the resource of the operator was not read: {error}"));
+        }
 
         let server = server_container(pod);
         let statuses = || items(&pod["status"]["containerStatuses"]);
-        let mut collect_log = |file_name, flags: &[&str]| {
+        let mut collect_log = |file_name: &str, flags: &[&str]| {
             // All output that the kubelet retains is needed, because the startup lines identify the server.
             let argv = self.command(&[&["logs", pod_name], flags].concat()).into_iter().map(str::to_owned).collect();
-            let log = ContainerLog { file_name, argv, stderr_mode: StderrMode::Separate };
+            let log = ContainerLog { file_name: file_name.to_owned(), argv, stderr_mode: StderrMode::Separate };
             let output = log.fetch(options);
             bundle.add_output(log, output);
         };
@@ -137,6 +146,16 @@ impl ClusterPods {
         }
         if items(&pod["spec"]["containers"]).any(|container| container["name"] == LOG_COLLECTOR_CONTAINER) {
             collect_log("logs.log", &["-c", LOG_COLLECTOR_CONTAINER]);
+        }
+
+        for status in items(&pod["status"]["initContainerStatuses"]) {
+            let has_run = ["state", "lastState"].iter().any(|field| status[field]["terminated"].is_object());
+            let name = status["name"].as_str().filter(|name| is_safe_host_name(name));
+            if let Some(name) = name.filter(|_| has_run || status["state"]["running"].is_object()) {
+                // Only a container that has not succeeded can explain why no server runs, so the others are not analyzed.
+                let extension = if status["state"]["terminated"]["exitCode"] == 0 { "txt" } else { "log" };
+                collect_log(&format!("init-{name}.{extension}"), &["-c", name]);
+            }
         }
 
         // Prefer the server container. While it is down, a sidecar may have the same volume mounted.
@@ -167,17 +186,22 @@ impl ClusterPods {
         self.pods.iter().find(|pod| name_of(pod) == name)
     }
 
-    /// Describes a pod by its own object, its StatefulSet and its events.
+    /// Describes a pod by its own object, its StatefulSet, the resource of its operator, and their events.
     fn description(&self, pod_name: &str) -> SavedContainer {
         let set_name = pod_name.rsplit_once('-').map_or(pod_name, |(set_name, _)| set_name);
         let mut sets = self.stateful_sets.iter().flat_map(|list| items(&list["items"]));
         let set = sets.find(|set| name_of(set) == set_name);
         let mut texts = Vec::from_iter(set.map(|set| with_field(set, "kind", "StatefulSet")));
+        let resource = self.resource.iter().flatten().next();
+        texts.extend(resource.map(Value::to_string));
         if let Some(pod) = self.pod(pod_name) {
             texts.push(with_field(pod, "kind", "Pod"));
             // The events of earlier pods of this name outlive them.
             let is_own = |event: &&Value| {
-                ["name", "uid"].iter().all(|field| event["involvedObject"][field] == pod["metadata"][field])
+                let is_about = |object: &Value| {
+                    ["name", "uid"].iter().all(|field| event["involvedObject"][field] == object["metadata"][field])
+                };
+                is_about(pod) || (resource.is_some_and(is_about) && self.pod_of_event(event) == Some(pod_name))
             };
             let events = self.events.iter().flat_map(|list| items(&list["items"])).filter(is_own);
             texts.push(json!({"items": Vec::from_iter(events)}).to_string());
@@ -188,6 +212,13 @@ impl ClusterPods {
             pod.kubeconfig = option_value(&self.command(&[]), "--kubeconfig");
         }
         description
+    }
+
+    /// Returns the pod with which an event of the operator's resource is saved: the one that it names, or else the first.
+    fn pod_of_event(&self, event: &Value) -> Option<&str> {
+        let message = event["message"].as_str().unwrap_or_default();
+        let names = || self.pods.iter().map(name_of);
+        names().find(|name| message.contains(&format!("'{name}'"))).or(names().next())
     }
 
     fn command<'a>(&'a self, arguments: &[&'a str]) -> Vec<&'a str> {
@@ -247,6 +278,15 @@ fn server_container(pod: &Value) -> &str {
 
 fn name_of(object: &Value) -> &str {
     object["metadata"]["name"].as_str().unwrap_or_default()
+}
+
+/// Returns the resource of a known operator that owns `set`, as `kubectl get` takes it: `MariaDB.k8s.mariadb.com/db`.
+fn owning_resource(set: &Value) -> Option<String> {
+    items(&set["metadata"]["ownerReferences"]).find_map(|owner| {
+        let kind = owner["kind"].as_str().filter(|kind| operator_of_kind(kind).is_some())?;
+        let (group, name) = (owner["apiVersion"].as_str()?.split_once('/')?.0, owner["name"].as_str()?);
+        (is_safe_host_name(group) && is_safe_host_name(name)).then(|| format!("{kind}.{group}/{name}"))
+    })
 }
 
 fn owning_stateful_set(pod: &Value) -> Option<&str> {

@@ -11,6 +11,7 @@ use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES};
 use galera_rca_node::configuration::load::variables_without_secrets;
 use galera_rca_node::gaps::{GREETING_TIMEOUT, NO_STATUS_PREFIX};
 use galera_rca_node::status::parse_snapshots;
+use galera_rca_rules::command::dialect::Dialect;
 
 use super::bundle::Extent;
 use super::commands::{SECOND_STATUS_FILE, SESSIONS_QUERY, STATUS_FILE, STATUS_QUERY, VARIABLES_QUERY};
@@ -21,6 +22,7 @@ use crate::probe::activation::{self, ActivationError, Endpoint};
 use crate::probe::client::{ClientOptions, defaults_option, user_option};
 use crate::probe::container::client_argv;
 use crate::probe::live::catalog;
+use crate::probe::live::queries::METADATA_LOCKS_QUERY;
 use crate::probe::trust::is_listing_trusted;
 
 /// The file that receives the facts for `compare`.
@@ -68,6 +70,7 @@ pub(super) struct ServerAccess {
     pub(super) state: ServerState,
     /// `wsrep_cluster_size` in the last sample.
     pub(super) cluster_size: usize,
+    dialect: Dialect,
     /// The catalog without the definitions of the tables.
     pub(super) catalog: Option<Catalog>,
     /// Why the definitions have not been read.
@@ -121,6 +124,7 @@ impl NodeCollector<'_> {
             let size = parse_snapshots(&answer.text)
                 .iter()
                 .find_map(|snapshot| snapshot.text("wsrep_cluster_size")?.parse().ok());
+            self.server.dialect = Dialect::of_variables(&answer.text).unwrap_or(self.server.dialect);
             self.server.cluster_size = size.unwrap_or_default();
             self.bundle.files.remove(Path::new(file_name));
             return self.bundle.append_text(file_name, &variables_without_secrets(&answer.text));
@@ -136,8 +140,13 @@ impl NodeCollector<'_> {
         if !self.server.is_answering() || self.options.extent == Extent::Restart {
             return Ok(());
         }
+        let query = match self.server.dialect {
+            // The client ends at the first error, so the query that needs a plugin is last.
+            Dialect::Mariadb => format!("{SESSIONS_QUERY}; {METADATA_LOCKS_QUERY}"),
+            dialect => dialect.translate(SESSIONS_QUERY),
+        };
         // Otherwise a SELECT could wait for the very write-sets that are stalled.
-        let Some(answer) = self.query(SESSIONS_QUERY, &["--init-command=SET SESSION wsrep_sync_wait=0"])? else {
+        let Some(answer) = self.query(&query, &["--init-command=SET SESSION wsrep_sync_wait=0"])? else {
             return Ok(());
         };
         if answer.is_success() || answer.message.contains("METADATA_LOCK_INFO") {
@@ -159,7 +168,7 @@ impl NodeCollector<'_> {
         if !self.server.is_answering() {
             return Ok(());
         }
-        let mut sections = catalog::server_sections(false);
+        let mut sections = catalog::server_sections(false, self.server.dialect);
         sections.extend((self.options.extent != Extent::Restart).then(catalog::table_count_section));
         let mut text = catalog::header() + &self.read_catalog_sections(&sections, CATALOG_QUERY_TIMEOUT)?;
         let may_have_credentials = match self.server.accepted_login {
@@ -188,7 +197,7 @@ impl NodeCollector<'_> {
         self.server.omitted_definitions = None;
         let is_requested = self.options.extent == Extent::AllDefinitions;
         let timeout = if is_requested { self.options.limits.slow_command / 2 } else { CATALOG_QUERY_TIMEOUT };
-        let mut text = self.read_catalog_sections(&catalog::definition_sections(), timeout)?;
+        let mut text = self.read_catalog_sections(&catalog::definition_sections(self.server.dialect), timeout)?;
         let sequences = catalog::sequence_sections(&Catalog::parse("", &text));
         // One argument of a command is limited to 128 KiB.
         for sections in sequences.chunks(50) {
@@ -208,7 +217,7 @@ impl NodeCollector<'_> {
     /// Runs the statements of catalog sections. They are not checked against the allowlist, which rejects every query of
     /// the account tables; only digests of the password hashes are selected.
     fn read_catalog_sections(&mut self, sections: &[String], timeout: Duration) -> io::Result<String> {
-        let script = catalog::session_setup(timeout) + &sections.concat();
+        let script = catalog::session_setup(timeout, self.server.dialect) + &sections.concat();
         // `-e` turns off a `--force` that precedes it.
         let arguments = ["-B", "--column-names", "--unbuffered", "-e", script.trim_end(), "--force"];
         let mut output = Vec::new();

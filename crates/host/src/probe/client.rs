@@ -127,7 +127,7 @@ pub fn run_until_authorized(attempts: &[CommandSpec], timeout: Duration) -> Resu
 /// Returns an `--init-command` option that limits statement time on the server, because killing the client does not
 /// stop a running statement. Versioned comments select the variable for MariaDB 10.1.1+ or MySQL 5.7.8+. The option
 /// also overrides any `init-command` in an option file.
-fn statement_timeout_option(timeout: Duration) -> String {
+pub(super) fn statement_timeout_option(timeout: Duration) -> String {
     let (seconds, millis) = (timeout.as_secs().max(1), timeout.as_millis().max(1));
     format!(
         "--init-command=SET @verify = 1 /*M!100101 , SESSION max_statement_time = {seconds} */ \

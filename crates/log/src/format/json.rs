@@ -24,6 +24,10 @@ const MESSAGE_PATHS: &[KeyPath] = &[
     &["body"],
 ];
 
+/// The fields in which the operators for Kubernetes say what a message is about.
+const OPERATOR_FIELDS: [&str; 10] =
+    ["pod", "state", "uuid", "sequence", "maxSeq", "safe-to-bootstrap", "logger", "controller", "namespace", "name"];
+
 /// Where log shippers store the pod name.
 pub(super) const POD_PATHS: &[KeyPath] =
     &[&["kubernetes", "pod_name"], &["kubernetes", "pod", "name"], &["resource", "labels", "pod_name"]];
@@ -108,10 +112,27 @@ fn message<'a>(fields: &'a JsonValue<'a>) -> Option<Cow<'a, str>> {
         return Some(Cow::Borrowed(line));
     }
     let message = strings_at(fields, MESSAGE_PATHS).next()?;
-    Some(match string_field(fields, "error") {
+    let message = match string_field(fields, "error") {
         Some(reason) => Cow::Owned(format!("{message}: {reason}")),
         None => Cow::Borrowed(message),
-    })
+    };
+    let is_of_operator = fields.get("msg").and(fields.get("logger").or(fields.get("controller"))).is_some();
+    Some(if is_of_operator { Cow::Owned(with_operator_fields(&message, fields)) } else { message })
+}
+
+/// Returns the message of an operator on one line, followed by its [`OPERATOR_FIELDS`] as `pod=db-0`.
+fn with_operator_fields(message: &str, fields: &JsonValue<'_>) -> String {
+    let mut text = Vec::from_iter(message.split_whitespace()).join(" ");
+    for key in OPERATOR_FIELDS {
+        let value = match fields.get(key) {
+            Some(JsonValue::String(value)) => value.replace(char::is_whitespace, " "),
+            Some(JsonValue::Number(value)) => value.to_string(),
+            Some(JsonValue::Boolean(value)) => value.to_string(),
+            _ => continue,
+        };
+        text.extend([" ", key, "=", &value]);
+    }
+    text
 }
 
 /// Returns the first string at one of `paths` that can be a name, skipping file paths and sentences.

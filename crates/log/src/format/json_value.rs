@@ -15,8 +15,8 @@ const OUTER_OBJECT_CAPACITY: usize = 32;
 
 #[derive(Debug)]
 pub(super) enum JsonValue<'a> {
-    /// `null`, `true` or `false`, which no log format needs to distinguish.
-    Literal,
+    Null,
+    Boolean(bool),
     Number(Number),
     String(Cow<'a, str>),
     Array(Vec<JsonValue<'a>>),
@@ -73,11 +73,11 @@ impl<'de> Visitor<'de> for JsonVisitor {
     }
 
     fn visit_unit<E>(self) -> Result<Self::Value, E> {
-        Ok(JsonValue::Literal)
+        Ok(JsonValue::Null)
     }
 
-    fn visit_bool<E>(self, _: bool) -> Result<Self::Value, E> {
-        Ok(JsonValue::Literal)
+    fn visit_bool<E>(self, value: bool) -> Result<Self::Value, E> {
+        Ok(JsonValue::Boolean(value))
     }
 
     fn visit_u64<E>(self, number: u64) -> Result<Self::Value, E> {
@@ -89,7 +89,7 @@ impl<'de> Visitor<'de> for JsonVisitor {
     }
 
     fn visit_f64<E>(self, number: f64) -> Result<Self::Value, E> {
-        Ok(Number::from_f64(number).map_or(JsonValue::Literal, JsonValue::Number))
+        Ok(Number::from_f64(number).map_or(JsonValue::Null, JsonValue::Number))
     }
 
     fn visit_borrowed_str<E>(self, text: &'de str) -> Result<Self::Value, E> {
@@ -159,7 +159,8 @@ mod tests {
 
     fn has_same_contents(actual: &JsonValue<'_>, expected: &Value) -> bool {
         match (actual, expected) {
-            (JsonValue::Literal, Value::Null | Value::Bool(_)) => true,
+            (JsonValue::Null, Value::Null) => true,
+            (JsonValue::Boolean(actual), Value::Bool(expected)) => actual == expected,
             (_, Value::Number(number)) => actual.as_number() == Some(number),
             (_, Value::String(text)) => actual.as_str() == Some(text.as_str()),
             (JsonValue::Array(items), Value::Array(others)) => {

@@ -63,6 +63,7 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cluster::correlate::lineage::{DataLineage, OngoingSplit, ongoing_splits};
+use crate::signs::is_beside_cluster;
 use crate::thresholds::{self, EvsTimeouts};
 use chrono::NaiveDateTime;
 use data_history::{DataHistory, SavedPosition};
@@ -223,7 +224,8 @@ impl<'a> ClusterModel<'a> {
         // A file that a rotation has emptied can name a member. Otherwise it shows no more than a missing one, unless it is
         // known to be current.
         let is_evidence = |log: &Log| has_lines(log) || log.is_collected || log.is_growing;
-        model.nodes.retain(|_, node| node.log.is_some_and(|log| is_evidence(&logs[log])));
+        let is_of_node = |log: &Log| is_evidence(log) && (log.is_member() || !is_beside_cluster(log));
+        model.nodes.retain(|_, node| node.log.is_some_and(|log| is_of_node(&logs[log])));
 
         model.merge_peer_observations(own_intervals);
         model.remove_backup_clients();

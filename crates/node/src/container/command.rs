@@ -91,6 +91,15 @@ pub(super) fn is_bootstrap_variable(assignment: &str) -> bool {
 
 fn is_bitnami_bootstrap(assignment: &str) -> bool {
     let Some((BITNAMI_BOOTSTRAP, value)) = assignment.split_once('=') else { return false };
+    is_switched_on(value)
+}
+
+/// Returns whether `word` can be the name or the value of a pod's variable that forces a bootstrap.
+pub(crate) fn is_part_of_bootstrap_variable(word: &str) -> bool {
+    word == BITNAMI_BOOTSTRAP || is_switched_on(word)
+}
+
+fn is_switched_on(value: &str) -> bool {
     ["yes", "true", "1"].iter().any(|on| value.trim_matches(['"', '\'']).eq_ignore_ascii_case(on))
 }
 

@@ -11,6 +11,7 @@
 
 pub mod command;
 mod parse;
+pub mod resource;
 pub(crate) mod saved;
 
 use chrono::NaiveDateTime;
@@ -18,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::configuration::Configuration;
 
-pub use parse::describe;
+pub use parse::{describe, operator_of_kind};
 pub use saved::{CONTAINER_FILE, SavedContainer};
 
 /// The container of one server.
@@ -172,6 +173,15 @@ pub struct Operator {
     pub kind: OperatorKind,
     /// The name of the custom resource or the Helm release.
     pub resource: String,
+    /// What the custom resource says about the pod. Empty if it was not read.
+    #[serde(default)]
+    pub status: resource::ResourceStatus,
+}
+
+impl Operator {
+    fn new(kind: OperatorKind, resource: &str) -> Self {
+        Self { kind, resource: resource.to_owned(), status: Default::default() }
+    }
 }
 
 /// The operators and charts that are recognized.

@@ -2,6 +2,7 @@
 //! events. Commands and messages lose their passwords here.
 
 use super::command::{is_bootstrap_flag, is_bootstrap_variable, only_opens_port, without_secrets};
+use super::resource::Resource;
 use super::{
     ComposeService, Container, ContainerExit, ContainerState, DescriptionLine, Engine, EngineContainer, Mount,
     MountSource, Operator, OperatorKind, Pod, Probe, Runtime, SavedContainer, StatefulSet,
@@ -16,7 +17,7 @@ const TEMPLATE_SPEC: &str = "spec/template/spec";
 /// Describes the container or pod `name` from the files of its node, each given as its path and its JSON or YAML text.
 /// Returns `None` if they describe neither the container nor a StatefulSet.
 pub fn describe(name: &str, files: &[(&str, String)]) -> Option<Container> {
-    let (mut own, mut set, mut events) = (None, None, Vec::new());
+    let (mut own, mut set, mut resource, mut events) = (None, None, None, Vec::new());
     for (input, text) in files {
         if let Some(saved) = SavedContainer::parse(text) {
             return saved.into_container(input, text);
@@ -25,6 +26,7 @@ pub fn describe(name: &str, files: &[(&str, String)]) -> Option<Container> {
             let description = Description { input, object };
             match description.text("kind") {
                 Some("StatefulSet") => set = Some(description),
+                Some(kind) if operator_of_kind(kind).is_some() => resource = Some(description),
                 Some("Pod") => own = Some(description),
                 _ if description.text("involvedObject/name").is_some() => events.push(description),
                 _ if description.object.first_under("State").is_some() => own = Some(description),
@@ -32,7 +34,7 @@ pub fn describe(name: &str, files: &[(&str, String)]) -> Option<Container> {
             }
         });
     }
-    match own {
+    let mut container = match own {
         Some(own) if own.text("kind").is_none() => own.engine_container(),
         Some(own) => {
             events.retain(|event| own.has_event(event));
@@ -40,6 +42,23 @@ pub fn describe(name: &str, files: &[(&str, String)]) -> Option<Container> {
         }
         // Release 0.4.0 wrote `missingPod` into redacted descriptions, whose directory is not named after the pod.
         None => set.and_then(|set| set.missing_pod(set.text("missingPod").unwrap_or(name))),
+    }?;
+
+    if let Runtime::Kubernetes(pod) = &mut container.runtime
+        && let Some((operator, Description { input, object })) = pod.operator.as_mut().zip(resource.as_ref())
+    {
+        operator.status = Resource { input, object }.status_of(&container.name);
+    }
+    Some(container)
+}
+
+/// Returns the operator whose custom resource has this kind, if it is a known one.
+pub fn operator_of_kind(kind: &str) -> Option<OperatorKind> {
+    match kind {
+        "MariaDB" => Some(OperatorKind::MariadbOperator),
+        "PerconaXtraDBCluster" => Some(OperatorKind::Percona),
+        "Galera" => Some(OperatorKind::Openstack),
+        _ => None,
     }
 }
 
@@ -314,7 +333,8 @@ impl Description<'_> {
             let [name, value] = ["name", "value"].map(|part| self.text(&format!("{item}/{part}")).unwrap_or_default());
             is_bootstrap_variable(&format!("{name}={value}"))
         };
-        let variable = self.object.items(&field("env")).into_iter().find(forces_bootstrap);
+        let indexes = self.object.keys(&field("env"));
+        let variable = indexes.into_iter().map(|index| field(&format!("env/{index}"))).find(forces_bootstrap);
         let container = Container {
             name: name.to_owned(),
             bootstrap_flag: command.bootstrap_flag.clone().or_else(|| self.cite("env", &format!("{}/name", variable?))),
@@ -366,13 +386,10 @@ impl Description<'_> {
     fn operator(&self) -> Option<Operator> {
         for owner in self.object.items("metadata/ownerReferences") {
             let kind = match self.text(&format!("{owner}/kind")) {
-                Some("MariaDB") => OperatorKind::MariadbOperator,
-                Some("PerconaXtraDBCluster") => OperatorKind::Percona,
-                Some("Galera") => OperatorKind::Openstack,
                 Some("StatefulSet" | "ReplicaSet") | None => continue,
-                Some(_) => OperatorKind::Other,
+                Some(kind) => operator_of_kind(kind).unwrap_or(OperatorKind::Other),
             };
-            return Some(Operator { kind, resource: self.string(&format!("{owner}/name"))? });
+            return Some(Operator::new(kind, self.text(&format!("{owner}/name"))?));
         }
         let label = |name: &str| self.text(&format!("metadata/labels/app.kubernetes.io/{name}"));
         let has_operator_label = self.text("metadata/labels/k8s.mariadb.com/role").is_some();
@@ -384,6 +401,6 @@ impl Description<'_> {
             ("mariadb", None) if has_operator_label || has_agent => OperatorKind::MariadbOperator,
             _ => return None,
         };
-        Some(Operator { kind, resource: label("instance").unwrap_or_default().to_owned() })
+        Some(Operator::new(kind, label("instance").unwrap_or_default()))
     }
 }

@@ -106,10 +106,9 @@ fn citations(container: &mut Container) -> Vec<&mut DescriptionLine> {
     citations.extend(&mut container.bootstrap_flag);
     citations.extend(container.mounts.iter_mut().map(|mount| &mut mount.line));
     citations.extend(container.readiness_probe.as_mut().map(|probe| &mut probe.line));
-    if let Runtime::Kubernetes(pod) = &mut container.runtime
-        && let Some(set) = &mut pod.stateful_set
-    {
-        citations.extend(&mut set.template_bootstrap_flag);
+    if let Runtime::Kubernetes(pod) = &mut container.runtime {
+        citations.extend(pod.stateful_set.iter_mut().flat_map(|set| &mut set.template_bootstrap_flag));
+        citations.extend(pod.operator.iter_mut().flat_map(|operator| operator.status.citations()));
     }
     citations
 }

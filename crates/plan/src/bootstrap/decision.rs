@@ -101,6 +101,10 @@ impl BootstrapDecision {
         let mut lines = Vec::new();
         for node in &self.nodes {
             let position = match (node.stopped_position(), node.at_least) {
+                // The operator may have recovered it.
+                (Some(Position::Saved(gtid)), _) if node.platform.has_owner() => {
+                    format!("{}:{}", gtid.uuid, gtid.seqno)
+                }
                 (Some(Position::Saved(gtid)), _) => format!("{}:{}, saved at a shutdown", gtid.uuid, gtid.seqno),
                 (Some(Position::Recovered(gtid)), _) => format!("{}:{}, recovered", gtid.uuid, gtid.seqno),
                 (_, Some(seqno @ 0..)) => format!("not proven; it had reached seqno {seqno}"),

@@ -52,7 +52,7 @@ pub(super) fn without_changes_to_pods(state: &ClusterState, mut planned: Vec<Ste
     planned.retain(|step| !operates_pod(step.action));
     for step in &mut planned {
         if step.needs_open_volume || step.precondition == Precondition::NodeStopped {
-            (step.run, step.postcondition) = (Vec::new(), None);
+            (step.run, step.postcondition, step.guard) = (Vec::new(), None, None);
             (step.needs_open_volume, step.precondition) = (false, Precondition::None);
         }
         for branch in &mut step.branches {

@@ -72,7 +72,7 @@ impl Planner<'_> {
 
     /// Ends the plan with the manager's own procedure.
     pub(super) fn defer_to_manager(&mut self) -> ControlFlow<()> {
-        let id = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
+        let id = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref()).or(self.state.most_advanced_node());
         self.push(self.steps.show_positions());
         self.push(self.steps.recover_cluster(id));
         Break(())

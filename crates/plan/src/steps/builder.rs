@@ -131,10 +131,9 @@ impl Step {
         Self { text, ..self }
     }
 
-    /// Appends sentences that only the full runbook has.
+    /// Sets the sentences that only the full runbook has.
     pub(super) fn explained(self, sentences: &str) -> Self {
-        let explanation = format!(" {}", sentences.trim());
-        Self { text: format!("{}{explanation}", self.text), explanation, ..self }
+        Self { explanation: sentences.trim().to_owned(), ..self }
     }
 
     pub(super) fn summarized(self, summary: impl Into<String>) -> Self {

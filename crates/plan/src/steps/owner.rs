@@ -96,12 +96,8 @@ impl Steps<'_> {
             shell.host.platform.note(Operation::RecoverCluster)
         );
         let example = Command::joined(&commands, "\n");
-        let step = Step {
-            example,
-            risk: Risk::DataLoss,
-            recommended: node.cloned(),
-            ..Step::new(Rejoin, Action::Decide, text)
-        };
+        let step = Step::new(Rejoin, Action::Decide, text).about(Subject::RecoveryByOwner);
+        let step = Step { example, risk: Risk::DataLoss, recommended: node.cloned(), ..step };
         step.unless("When the cluster is running again:", vec![self.collect()])
     }
 }

@@ -143,11 +143,13 @@ impl Steps<'_> {
 
     /// Returns the arguments with which `collect` selects the nodes of the plan by their names.
     fn select_known_nodes(self) -> Option<Command> {
+        let platform = self.platform();
         if self.state.nodes.is_empty() {
-            return None;
+            let namespace = platform.namespace.as_deref().unwrap_or("{namespace}");
+            let is_in_pods = platform.supervisor == Supervisor::Kubernetes;
+            return is_in_pods.then(|| Command::fill(&format!("-n {namespace}"), &CommandValues::new()));
         }
 
-        let platform = self.platform();
         let engine = if platform.is_podman { "=podman" } else { "" };
         match platform.supervisor {
             Supervisor::Systemd => self.known_hosts().map(Command::complete),

@@ -118,7 +118,7 @@ impl Steps<'_> {
         let layout = self.shell(&joiner.node.id).host.layout;
         let is_unlisted = layout.outside_tables.is_none() && !joiner.is_cleared;
         // The lists of tables are from hosts, and the query is for MariaDB.
-        let is_possible = is_unlisted && self.platform().is_host() && !self.platform().is_mysql;
+        let is_possible = is_unlisted && self.platform().is_host() && !self.platform().is_mysql();
         joiner.may_use_rsync && (is_possible || self.layouts().any(DataLayout::has_outside_tables))
     }
 

@@ -42,7 +42,7 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
         let next = match plain[..] {
             [] => format!("Remove socket.dynamic on {}, with a rolling restart.", names(&dynamic)),
             _ => format!(
-                "On {}, install the TLS files and add the socket options of {} to their own, including socket.dynamic=true, with a \
+                "Install the TLS files on {}, and add the socket options of {} to their own, including socket.dynamic=true, with a \
                  rolling restart. Only then remove socket.dynamic, with a second one.",
                 names(&plain),
                 names(&dynamic)
@@ -53,7 +53,7 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
             let options = [tls_options(member, model), vec![("socket.dynamic", Some("true"))]].concat();
             if member.configuration.is_none() && member.configured == Some(Encryption::Off) {
                 let next = format!(
-                    "On {}, install the CA file, a certificate and its key, add these options to GALERA_OPTIONS \
+                    "Install the CA file, a certificate and its key on {}, add these options to GALERA_OPTIONS \
                      (/etc/default/garb), and restart garbd. Only then remove socket.dynamic, with a rolling restart.",
                     member.name
                 );

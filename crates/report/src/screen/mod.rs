@@ -129,6 +129,9 @@ impl FirstScreen<'_> {
         self.add_notes(headline.is_some());
 
         self.add_next_command();
+        if document.assumes_host && self.has_logs() {
+            self.layout.add_text("MORE", Explanation, "In containers, add --platform docker or --platform kubernetes.");
+        }
         let is_stall = headline.is_some_and(|first| first.stall.is_some());
         self.layout.add_text("MORE", Fact, if is_stall { "Add --watch to keep monitoring." } else { "" });
         if self.placement == Placement::Alone {

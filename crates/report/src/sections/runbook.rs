@@ -223,7 +223,7 @@ impl<'a> Lister<'a> {
             run.extend(step.example.lines().map(str::to_owned));
         }
 
-        let mut text = Cow::from(&step.text);
+        let mut text = Cow::from(step.explained_text());
         if let [query] = &step.run[..]
             && step.action == Action::Verify
             && let Some(first) = self.earlier_step_with(query)
@@ -232,7 +232,7 @@ impl<'a> Lister<'a> {
             text = format!("{text} Use the command from {}.", self.refer_to(first)).into();
         }
 
-        let on = if step.begins_with_place() { String::new() } else { step.on.clone() };
+        let on = step.on.clone();
         let branches = step.own_branches().map(|branch| self.branch(branch)).collect();
         ListedStep {
             diff,
@@ -354,7 +354,7 @@ fn short_failure_items(branch: &ListedBranch<'_>) -> Vec<Item<'static>> {
 
 /// Describes a repair that the next plan will make.
 fn postponed_items(step: &Step) -> [Item<'static>; 2] {
-    let on = if step.on.is_empty() || step.begins_with_place() { String::new() } else { format!("On {}: ", step.on) };
+    let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", step.on) };
     let diff = step.diff().join("\n");
     [Item::Entry(format!("{on}{}", step.text)), Item::Command(if diff.is_empty() { step.paste.clone() } else { diff })]
 }

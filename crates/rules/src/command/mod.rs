@@ -3,6 +3,7 @@
 //! The check is an allowlist: any program, option, operand or shell syntax that is not listed is rejected.
 //! `docs/reference/rules.md` documents the list.
 
+pub mod dialect;
 mod error;
 mod grammar;
 mod pipeline;

@@ -3,12 +3,16 @@
 //! The commands themselves are in `rules/tables/platforms`. This module works only on templates, before any untrusted
 //! log text is inserted into them.
 
+use serde::Deserialize;
+
+use super::dialect::Dialect;
 use crate::tables::deployment::kolla;
 use crate::tables::platform::{LineTemplate, Manager, ManagerTable, Operation, OperationSpec, PlatformTable};
 use crate::tables::read::{DOCKER, KUBERNETES, MANAGERS, PROGRAMS, SYSTEMD};
 
-/// The system that starts and supervises the server.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// The system that starts and supervises the server. Each variant can run inside the one before it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Supervisor {
     #[default]
     Systemd,
@@ -73,8 +77,7 @@ pub struct Platform {
     pub has_bootstrap_flag: Option<bool>,
     /// The option file in the container with which the health check logs in, if one is known to exist.
     pub login_file: Option<String>,
-    /// True for MySQL and Percona XtraDB Cluster.
-    pub is_mysql: bool,
+    pub dialect: Dialect,
     /// True for `garbd`.
     pub is_arbitrator: bool,
     /// True if the server logs to the systemd journal.
@@ -133,21 +136,6 @@ pub struct ExpectedOutput<'a> {
 const fn confirmed_by(confirms: &'static str) -> ExpectedOutput<'static> {
     ExpectedOutput { confirms, if_confirmed: "", refutes: "", if_refuted: "" }
 }
-
-/// Pairs of MariaDB command text and its MySQL equivalent, applied in order.
-const MYSQL_REPLACEMENTS: &[(&str, &str)] = &[
-    ("mariadb -e", "mysql -e"),
-    ("mariadbd --", "mysqld --"),
-    ("sbin/mariadbd", "sbin/mysqld"),
-    ("mariadb-upgrade --check-if-upgrade-is-needed", "grep -rs . {datadir} --include='mysql_upgrade_*'"),
-    ("galera_recovery", "grep 'Recovered position' {log}"),
-    ("mariadb-backup", "xtrabackup"),
-    ("/mariabackup.", "/innobackup."),
-    ("my_print_defaults --mysqld", "my_print_defaults mysqld server"),
-    ("-u mariadb -u mysql", "-u mariadb"),
-    ("-u mariadb", "-u 'mysql*'"),
-    ("SHOW ALL SLAVES STATUS", "SHOW SLAVE STATUS"),
-];
 
 /// A check of a rule that queries the host's service manager or kernel, and the operation that replaces it in a
 /// container.
@@ -213,6 +201,11 @@ fn is_for_host(run: &str) -> bool {
     HOST_PROGRAMS.contains(&program(run)) || run.starts_with("socat -u /dev/null ")
 }
 
+/// Returns whether a command asks a container engine or Kubernetes.
+pub fn is_for_containers(run: &str) -> bool {
+    matches!(program(run), "docker" | "podman" | "kubectl")
+}
+
 /// Programs that minimal hosts usually lack.
 const OPTIONAL_PROGRAMS: [&str; 9] =
     ["chronyc", "iostat", "iptables", "last", "nc", "nm", "ping", "readelf", "tcpdump"];
@@ -231,6 +224,11 @@ impl AdaptedCommand {
 }
 
 impl Platform {
+    /// Returns whether the server is MySQL or Percona XtraDB Cluster.
+    pub fn is_mysql(&self) -> bool {
+        self.dialect.is_mysql()
+    }
+
     /// Returns whether the server runs directly on a host.
     pub fn is_host(&self) -> bool {
         self.supervisor == Supervisor::Systemd
@@ -327,7 +325,10 @@ impl Platform {
         let asks_unit = template.contains(" mariadb") && matches!(program(template), "systemctl" | "journalctl");
         match self.supervisor {
             // A manager on a host does not use the unit of the server.
-            Supervisor::Systemd => self.manager.is_some() && (asks_unit || program(template) == "systemctl"),
+            Supervisor::Systemd => {
+                (self.manager.is_some() && (asks_unit || program(template) == "systemctl"))
+                    || is_for_containers(template)
+            }
             Supervisor::Docker => program(template) == "kubectl",
             Supervisor::Kubernetes => program(template) == "docker",
         }
@@ -431,13 +432,10 @@ impl Platform {
             let one_unit = template.replace(" mariadb -u mysql", " mariadb").replace(" mariadb mysql", " mariadb");
             return one_unit.replace(" mariadb", " garb");
         }
-        if !self.is_mysql {
-            return template.to_owned();
-        }
-        if program(template) == "systemctl" {
+        if self.is_mysql() && program(template) == "systemctl" {
             return template.replace(" mariadb mysql", " mariadb").replace(" mariadb", " mysql");
         }
-        MYSQL_REPLACEMENTS.iter().fold(template.to_owned(), |run, (mariadb, mysql)| run.replace(mariadb, mysql))
+        self.dialect.translate(template)
     }
 
     /// Returns true if the server runs in a container and the command must run on that container's host.
@@ -510,7 +508,7 @@ impl Platform {
         {
             insert(name, fragment);
         }
-        let server = if self.is_mysql { &programs.mysql } else { &programs.mariadb };
+        let server = if self.is_mysql() { &programs.mysql } else { &programs.mariadb };
         for (name, word) in programs.arbitrator.iter().filter(|_| self.is_arbitrator).chain(server) {
             insert(name, word);
         }
@@ -523,7 +521,10 @@ impl Platform {
         let engine = if self.is_podman { "podman" } else { "docker" };
         insert("engine", &format!("{}{engine}", if self.needs_sudo { "sudo " } else { "" }));
         // A wrong guess makes the command fail without changing anything.
-        insert("server_container", self.container.as_deref().unwrap_or(if self.is_mysql { "pxc" } else { "mariadb" }));
+        insert(
+            "server_container",
+            self.container.as_deref().unwrap_or(if self.is_mysql() { "pxc" } else { "mariadb" }),
+        );
         insert("compose_options", self.compose_options.as_deref().unwrap_or_default());
         insert("claim_volumes", &self.claim_volumes(name));
         if let Some((set, ordinal)) = self.stateful_set() {

@@ -16,7 +16,7 @@ use crate::read::LoadedRule;
 use crate::schema::Risk;
 use crate::tables::read::{
     AREA_TAGS, COMPARE, CONFIG_CHECKS, DEPLOYMENTS, DOCKER, EVENTS, KUBERNETES, MANAGERS, NODE_CONDITIONS, PREVENTION,
-    PROCEDURES, PROGRAMS, PROVIDER_OPTIONS, RELEASES, SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
+    PROCEDURES, PROGRAMS, PROVIDER_OPTIONS, RELEASES, SETTINGS, SIGNS, STALLS, SYSTEMD, TableFile, VARIABLES,
 };
 use crate::tables::stall::StallRuleSet;
 use crate::tables::{
@@ -74,6 +74,7 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
     diagnostics.extend(lint_file(&VARIABLES, |_, _| {}));
     diagnostics.extend(lint_file(&PROGRAMS, |_, _| {}));
     diagnostics.extend(lint_file(&MANAGERS, |_, _| {}));
+    diagnostics.extend(lint_file(&SIGNS, |_, _| {}));
     diagnostics.extend(lint_file(&DEPLOYMENTS, |_, _| {}));
     for file in [&SYSTEMD, &DOCKER, &KUBERNETES] {
         diagnostics.extend(lint_file(file, |_, _| {}));

@@ -12,6 +12,7 @@ mod prevention;
 pub(super) mod read;
 mod release;
 mod setting;
+pub mod sign;
 pub mod stall;
 pub mod stall_condition;
 mod step;

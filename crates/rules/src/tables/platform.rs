@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
+use crate::command::dialect::Dialect;
+
 /// Something that is done to a server or asked about it, independently of how the server is run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -439,4 +441,16 @@ pub(crate) struct ProgramNames {
     /// Parts of commands that several platforms share.
     #[serde(rename = "fragment")]
     pub fragments: BTreeMap<String, String>,
+    /// The replacements that turn a command for MariaDB into one for MySQL, in the order in which they are made.
+    pub forms: Vec<MysqlForm>,
+}
+
+/// A part of a command or statement that MySQL writes differently.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct MysqlForm {
+    /// The oldest dialect that needs the replacement.
+    pub since: Dialect,
+    pub from: String,
+    pub to: String,
 }

@@ -149,6 +149,8 @@ pub(crate) static MANAGERS: TableFile<BTreeMap<Manager, ManagerTable>> =
     TableFile::new("rules/tables/platforms/managers.toml");
 /// The tools that generate option files.
 pub(crate) static DEPLOYMENTS: TableFile<DeploymentTable> = TableFile::new("rules/tables/platforms/deployments.toml");
+/// The signs by which a log shows its platform.
+pub(crate) static SIGNS: TableFile<super::sign::SignTable> = TableFile::new("rules/tables/platforms/signs.toml");
 /// The program names that the platform tables refer to.
 pub(crate) static PROGRAMS: TableFile<ProgramNames> = TableFile::new("rules/tables/platforms/programs.toml");
 

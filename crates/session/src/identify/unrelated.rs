@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use galera_rca_document::left_out::LeftOutReason;
 use galera_rca_log::parse::line_prefix::{LinePrefix, Producer, has_usual_prefix, parse_line_prefix};
 use galera_rca_model::log::Log;
+use galera_rca_model::signs::shows_manager;
 use galera_rca_node::layout::mentions_database;
 use memchr::memmem;
 
@@ -64,6 +65,7 @@ fn is_of_other_program(input: &ServerInput<'_>, has_server_log: bool) -> bool {
         || is_known_to_be_evidence(log.summary)
         || !log.summary.recent.is_enabled
         || has_server_lines(log.summary)
+        || shows_manager(log.summary)
     {
         return false;
     }

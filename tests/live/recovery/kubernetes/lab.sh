@@ -162,7 +162,7 @@ import_image() {
     rm -r $directory
 }
 
-start_galera() {
+create_volumes() {
     local volume
     # There are spare volumes, so that a deleted claim finds an empty one.
     for volume in volume-{1..6}; do
@@ -174,6 +174,10 @@ spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: 
 ---
 END
     done | kube apply -f -
+}
+
+start_galera() {
+    create_volumes
     configure
     kube apply -f - <"$recovery/kubernetes/statefulset.yaml"
     set_command --wsrep-new-cluster

@@ -21,11 +21,12 @@ use galera_rca_model::identity::id::host_of;
 use galera_rca_model::log::{Log, UNNAMED_NODE};
 use galera_rca_model::product::{product_of_log, product_of_version};
 use galera_rca_node::catalog::Catalog;
-use galera_rca_node::container::{Container, DescriptionLine};
+use galera_rca_node::container::{Container, ContainerState, DescriptionLine};
 use galera_rca_node::sst_account::SstAccount;
 use galera_rca_node::state_file::SavedView;
 pub use galera_rca_node::status::StatusInput;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
+use galera_rca_rules::command::dialect::Dialect;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::tables::Release;
 use galera_rca_rules::tables::maintenance::Product;
@@ -138,11 +139,33 @@ impl NodeFiles {
             containers.extend(status.node.as_deref().zip(container.as_ref()));
         }
         let mut versions = snapshots.iter().filter_map(|snapshot| snapshot.text("version"));
-        container_platforms(
-            logs,
-            &containers,
-            versions.any(|version| product_of_version(version).is_some_and(Product::is_mysql)),
-        )
+        container_platforms(logs, &containers, versions.find_map(Dialect::of_version).unwrap_or_default())
+    }
+
+    /// Adds the container of `node`, unless another input has described it. The position that its operator reports stands
+    /// for a state file that is missing, and completes one that has no seqno.
+    pub fn add_container(&mut self, node: &str, container: Container) {
+        let operator = container.pod().and_then(|pod| pod.operator.as_ref());
+        if let Some(state) = operator.and_then(|operator| operator.status.saved_state()) {
+            let path = container.state_line.input.clone();
+            match self.state_files.iter_mut().find(|file| file.node_name == node) {
+                Some(file) if file.state.uuid == state.uuid && file.state.seqno < 0 => file.state.seqno = state.seqno,
+                Some(_) => {}
+                None => self.state_files.push(NodeStateFile {
+                    node_name: node.to_owned(),
+                    path: format!("{path} ({node})"),
+                    state,
+                }),
+            }
+        }
+        if container.state != ContainerState::Unknown || self.containers().all(|(other, _)| other != node) {
+            self.observations.push(live::container_observation(node, container));
+        }
+    }
+
+    /// Returns the number of pods that the resource of a recovering operator has.
+    pub fn size_in_resource(&self) -> Option<usize> {
+        self.containers().filter_map(|(_, container)| container.pod()?.operator.as_ref()?.status.replicas).max()
     }
 
     /// Describes each pod that does not exist by another pod of its StatefulSet, unless the archive has the template.

@@ -11,6 +11,7 @@ use galera_rca_document::{AlternativeCause, CommandKind, DiagnosisCheck};
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::ids::LogId;
 use galera_rca_readiness::conditions::{Argument, BoundCondition};
+use galera_rca_rules::command::platform::is_for_containers;
 use galera_rca_rules::command::platform::{AdaptedCommand, ExpectedOutput, Platform};
 use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
 use galera_rca_rules::schema::{self, CaptureType, CommandClass, RunOn};
@@ -213,8 +214,10 @@ pub(crate) fn build_alternative(definition: &schema::Alternative, values: &dyn P
 /// Builds the confirming commands of a rule or a configuration check.
 pub(crate) fn build_checks(definitions: &[schema::Verify], values: &dyn Placeholders) -> Vec<DiagnosisCheck> {
     let platform = values.platform();
+    // The lines of such a rule are from a container, whatever the rest of the log suggests.
+    let is_about_containers = platform.is_host() && definitions.iter().all(|check| is_for_containers(&check.run));
     let checks = definitions.iter().map(|definition| build_check(definition, values));
-    checks.filter(|check| !platform.is_foreign(&check.run)).collect()
+    checks.filter(|check| is_about_containers || !platform.is_foreign(&check.run)).collect()
 }
 
 fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> DiagnosisCheck {

@@ -56,7 +56,7 @@ impl<'a> CommandWriter<'a> {
 
     /// Writes the `checks` of a finding on `platform`, and moves those that must wait for a running server to the end.
     pub(crate) fn write_checks(&self, checks: &mut [DiagnosisCheck], finding: &Finding<'_>, platform: &Platform) {
-        let is_mariadb_on_host = platform.is_host() && !platform.is_mysql && !platform.is_arbitrator;
+        let is_mariadb_on_host = platform.is_host() && !platform.is_mysql() && !platform.is_arbitrator;
         let is_open = finding.is_open();
         let must_wait = |check: &DiagnosisCheck| {
             is_open && self.are_targets_stopped(&check.spec) && check.spec.source.template.needs_running_server

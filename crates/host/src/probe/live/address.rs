@@ -11,7 +11,6 @@ use galera_rca_model::identity::id::host_of;
 use galera_rca_node::configuration::address::parse_cluster_address;
 use galera_rca_node::layout::is_safe_host_name;
 
-use super::queries::with_timeout;
 use crate::probe::client;
 use crate::probe::container::{ContainerShell, client_argv};
 use crate::probe::local_node::{LocalNode, is_local_host};
@@ -174,9 +173,10 @@ impl ConnectOptions {
         use_option_file: bool,
         user: Option<SystemUser>,
     ) -> CommandSpec {
-        let client = ["mariadb", "mysql"].into_iter().find(|name| program::find(name).is_some()).unwrap_or("mariadb");
-        let mut argv =
-            vec![client.to_owned(), client::defaults_option(self.option_file.as_deref().filter(|_| use_option_file))];
+        let mut argv = vec![
+            client_program().to_owned(),
+            client::defaults_option(self.option_file.as_deref().filter(|_| use_option_file)),
+        ];
         argv.extend(self.user.as_deref().map(client::user_option));
         argv.extend(target_options.into_iter().chain(self.session_options()));
         CommandSpec { stages: vec![argv], user }
@@ -192,9 +192,7 @@ impl ConnectOptions {
     }
 
     fn session_options(&self) -> impl Iterator<Item = String> {
-        // This overrides any `init-command` in the option file.
-        let init_command = format!("--init-command={}", with_timeout("SELECT 1", self.timeout));
-        BATCH_OPTIONS.split(' ').map(str::to_owned).chain([init_command])
+        BATCH_OPTIONS.split(' ').map(str::to_owned).chain([client::statement_timeout_option(self.timeout)])
     }
 }
 
@@ -207,11 +205,16 @@ fn is_same_socket(left: &Path, right: &Path) -> bool {
     }
 }
 
-/// Returns the options for a socket connection. Certificate verification is disabled, because recent clients require it
-/// even on a socket and older servers have no certificate.
+fn client_program() -> &'static str {
+    ["mariadb", "mysql"].into_iter().find(|name| program::find(name).is_some()).unwrap_or("mariadb")
+}
+
+/// Returns the options for a socket connection. Certificate verification is disabled, because recent clients of MariaDB
+/// require it even on a socket and older servers have no certificate. The client of MySQL rejects that option.
 fn socket_options(path: Option<&Path>) -> Vec<String> {
-    let options = ["--protocol=socket", "--skip-ssl-verify-server-cert"].map(str::to_owned);
-    options.into_iter().chain(path.map(|path| format!("--socket={}", path.display()))).collect()
+    let skip_verification = (client_program() == "mariadb").then_some("--skip-ssl-verify-server-cert");
+    let options = ["--protocol=socket"].into_iter().chain(skip_verification).map(str::to_owned);
+    options.chain(path.map(|path| format!("--socket={}", path.display()))).collect()
 }
 
 fn tcp_options(host: &str, port: Option<u16>) -> Vec<String> {

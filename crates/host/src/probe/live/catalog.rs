@@ -8,8 +8,17 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use galera_rca_node::catalog::{Catalog, format_row, split_row};
+use galera_rca_rules::command::dialect::Dialect;
 use galera_rca_rules::tables::{SettingClass, settings};
 use galera_rca_text::sql::qualified;
+
+use super::catalog_mysql as mysql;
+
+/// The statements of some sections, each after the name of its section.
+pub(super) type Queries = Vec<(&'static str, String)>;
+
+/// Stands for the query of a section that a server has no table for. It reads one, which resets the error count.
+const EMPTY_QUERY: &str = "SELECT 1 FROM information_schema.ENGINES WHERE FALSE";
 
 /// The schemas that the server maintains itself, and directories in the data directory that are not schemas.
 const USER_SCHEMA: &str = "NOT RLIKE '^(information_schema|performance_schema|mysql|sys|lost[+]found|#mysql50#.*)$'";
@@ -31,7 +40,7 @@ const STATUS_VARIABLES: &str = "wsrep_cluster_size wsrep_cluster_state_uuid wsre
 
 /// The columns of `mysql.db` that all supported releases have, without the suffix `_priv`.
 const DATABASE_PRIVILEGES: &str = "Select Insert Update Delete Create Drop Grant References Index Alter Create_tmp_table \
-    Lock_tables Create_view Show_view Create_routine Alter_routine Execute Event Trigger Delete_history";
+    Lock_tables Create_view Show_view Create_routine Alter_routine Execute Event Trigger";
 
 /// The members of `mysql.global_priv.Priv` that are neither privileges nor credentials. Times and versions are left out.
 const ACCOUNT_OPTIONS: &str = "is_role default_role account_locked password_lifetime ssl_type ssl_cipher x509_issuer \
@@ -41,19 +50,32 @@ const ACCOUNT_OPTIONS: &str = "is_role default_role account_locked password_life
 const CHANNEL_COLUMNS: [&str; 5] =
     ["Slave_IO_Running", "Slave_SQL_Running", "Using_Gtid", "Last_IO_Errno", "Last_SQL_Errno"];
 
-/// Makes a member wait until it has applied all write-sets that the cluster has ordered. The server ignores
+/// Makes a member wait with `query` until it has applied all write-sets that the cluster has ordered. The server ignores
 /// `wsrep_sync_wait` while dirty reads are on, as they are after [`session_setup`].
-pub(super) const SYNC_PREFIX: &str = "SET STATEMENT wsrep_sync_wait=1, wsrep_dirty_reads=OFF FOR ";
+pub(super) fn after_sync(query: &str, dialect: Dialect) -> String {
+    const WAITING: &str = "wsrep_sync_wait=1, wsrep_dirty_reads=OFF";
+    match dialect {
+        Dialect::Mariadb => format!("SET STATEMENT {WAITING} FOR {query}"),
+        _ => format!("SET SESSION {WAITING}; {query}; SET SESSION {NOT_WAITING}"),
+    }
+}
+
+/// Dirty reads allow reading a node that has left the cluster.
+const NOT_WAITING: &str = "wsrep_sync_wait=0, wsrep_dirty_reads=ON";
 
 /// Returns the statements that make a session read-only, limit each statement to `timeout`, and override the settings
-/// that would change results. Dirty reads allow reading a node that has left the cluster.
-pub(crate) fn session_setup(timeout: Duration) -> String {
+/// that would change results.
+pub(crate) fn session_setup(timeout: Duration, dialect: Dialect) -> String {
     let seconds = timeout.as_secs().max(1);
+    let own_settings = match dialect {
+        Dialect::Mariadb => format!("max_statement_time={seconds}, query_cache_type=OFF"),
+        Dialect::Mysql57 => format!("max_execution_time={seconds}000, query_cache_type=OFF"),
+        Dialect::Mysql80 | Dialect::Mysql84 => format!("max_execution_time={seconds}000"),
+    };
     format!(
-        "SET NAMES utf8mb4; SET SESSION max_statement_time={seconds}, lock_wait_timeout={seconds}, wsrep_sync_wait=0, \
-         wsrep_dirty_reads=ON, autocommit=1, sql_mode='', time_zone='+00:00', query_cache_type=OFF, sql_big_selects=1, \
-         sql_select_limit=18446744073709551615, group_concat_max_len=1048576; \
-         SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED, READ ONLY; "
+        "SET NAMES utf8mb4; SET SESSION {NOT_WAITING}; SET SESSION {own_settings}, lock_wait_timeout={seconds}, \
+         autocommit=1, sql_mode='', time_zone='+00:00', sql_big_selects=1, sql_select_limit=18446744073709551615, \
+         group_concat_max_len=1048576; SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED, READ ONLY; "
     )
 }
 
@@ -63,37 +85,42 @@ fn section(name: &str, statements: &str) -> String {
 }
 
 /// Returns a query for facts of one kind. `cells` are the expressions for the schema, name, part and value.
-fn facts(kind: &str, cells: &str, source: &str) -> String {
+pub(super) fn facts(kind: &str, cells: &str, source: &str) -> String {
     format!("SELECT '{kind}' AS fact, {cells} FROM {source}")
 }
 
 /// Returns a query for facts from a view of `information_schema`, limited to user schemas. `schema` names the column with
 /// the schema, and `cells` are the expressions for the name, part and value.
-fn schema_facts(kind: &str, view: &str, schema: &str, cells: &str) -> String {
+pub(super) fn schema_facts(kind: &str, view: &str, schema: &str, cells: &str) -> String {
     facts(kind, &format!("{schema}, {cells}"), &format!("information_schema.{view} WHERE {schema} {USER_SCHEMA}"))
 }
 
-fn variables(view: &str, names: &str) -> String {
-    let names = names.replace(' ', "', '");
-    let source = format!("information_schema.{view} WHERE VARIABLE_NAME IN ('{names}')");
-    facts("variable", "'', VARIABLE_NAME, '', VARIABLE_VALUE", &source)
+/// Returns a query for the variables `names` in `view`, which is `global_variables` or `global_status`. `name` is the
+/// expression for the name of each fact.
+fn variables(view: &str, names: &str, name: &str, dialect: Dialect) -> String {
+    let schema = if dialect.is_mysql() { "performance_schema" } else { "information_schema" };
+    let source = format!("{schema}.{view} WHERE VARIABLE_NAME IN ('{}')", names.replace(' ', "', '"));
+    facts("variable", &format!("'', {name}, '', VARIABLE_VALUE"), &source)
 }
 
 /// Returns the statements of each section of a catalog, except for sequences. With `waits`, a member first applies all
 /// pending write-sets.
-pub(crate) fn sections(waits: bool) -> Vec<String> {
-    [server_sections(waits), definition_sections()].concat()
+pub(crate) fn sections(waits: bool, dialect: Dialect) -> Vec<String> {
+    [server_sections(waits, dialect), definition_sections(dialect)].concat()
 }
 
 /// Returns the sections that open every table.
-pub(crate) fn definition_sections() -> Vec<String> {
-    table_queries().iter().map(|(name, query)| section(name, query)).collect()
+pub(crate) fn definition_sections(dialect: Dialect) -> Vec<String> {
+    table_queries(dialect).iter().map(|(name, query)| section(name, query)).collect()
 }
 
 /// Returns the lines of a catalog that give `reason` for the absence of the [`definition_sections`].
 pub(crate) fn omitted_definitions(reason: &str) -> String {
     let error = format_row(["error", "", "", "", reason]);
-    table_queries().iter().map(|(name, _)| error.clone() + &format_row(["end", "", name, "", "0"])).collect()
+    table_queries(Dialect::Mariadb)
+        .iter()
+        .map(|(name, _)| error.clone() + &format_row(["end", "", name, "", "0"]))
+        .collect()
 }
 
 /// Returns the section with the variable [`TABLE_COUNT`]. The server answers it from the names of its files.
@@ -103,48 +130,57 @@ pub(crate) fn table_count_section() -> String {
 }
 
 /// Returns the sections that open no table of a user. `waits` is as for [`sections`].
-pub(crate) fn server_sections(waits: bool) -> Vec<String> {
-    let settings = facts(
+pub(crate) fn server_sections(waits: bool, dialect: Dialect) -> Vec<String> {
+    let typed_settings = facts(
         "setting",
         "'', VARIABLE_NAME, VARIABLE_TYPE, IFNULL(GLOBAL_VALUE, '')",
         "information_schema.SYSTEM_VARIABLES WHERE VARIABLE_SCOPE <> 'SESSION ONLY' AND VARIABLE_NAME NOT RLIKE 'AUTH$|PASSWORD$'",
     );
     let plugins = "information_schema.PLUGINS WHERE PLUGIN_LIBRARY IS NOT NULL AND PLUGIN_STATUS = 'ACTIVE'";
-    let sync = if waits { SYNC_PREFIX } else { "" };
+    let settings = if dialect.is_mysql() { mysql::settings() } else { typed_settings };
+    let login = "SELECT 'variable' AS fact, '', 'login', '', USER()";
     // A statement without tables keeps the error count of the one before it, so these follow one that rarely fails.
     let mut sections = vec![
-        section("variables", &variables("GLOBAL_VARIABLES", NODE_VARIABLES)),
-        section("status", &variables("GLOBAL_STATUS", STATUS_VARIABLES)),
+        section("variables", &variables("global_variables", NODE_VARIABLES, "VARIABLE_NAME", dialect)),
+        section("status", &variables("global_status", STATUS_VARIABLES, "VARIABLE_NAME", dialect)),
         section("privileges", "SHOW GRANTS"),
-        section("sync", &format!("{sync}SELECT 'variable' AS fact, '', 'login', '', USER()")),
+        section("sync", &if waits { after_sync(login, dialect) } else { login.to_owned() }),
         // The wait fails outside the primary component. This section reads a table, which resets the error count.
-        positions(),
-        section("channels", "SHOW ALL SLAVES STATUS"),
+        positions(dialect),
+        section("channels", &dialect.translate("SHOW ALL SLAVES STATUS")),
         section("settings", &settings),
         // Before MariaDB 11.2, no variable shows the filters. The result is empty without a binary log.
-        section("filters", "SHOW MASTER STATUS"),
+        section("filters", &dialect.translate("SHOW MASTER STATUS")),
         section("plugins", &facts("plugin", "'', PLUGIN_LIBRARY, '', ''", plugins)),
     ];
     let schemas =
         ("schemas", schema_facts("schema", "SCHEMATA", "SCHEMA_NAME", "'', 'collation', DEFAULT_COLLATION_NAME"));
-    let queries = account_queries().into_iter().chain(program_queries()).chain([schemas]);
+    let programs = if dialect.is_mysql() { mysql::programs() } else { program_queries() };
+    let queries = account_queries(dialect).into_iter().chain(programs).chain([schemas]);
     sections.extend(queries.map(|(name, query)| section(name, &query)));
     sections
 }
 
 /// Returns the section with the GTID positions, and with the seqno before and after they were read.
-pub(super) fn positions() -> String {
-    let seqno = |name: &str| {
-        let source = "information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'wsrep_last_committed'";
-        facts("variable", &format!("'', '{name}', '', VARIABLE_VALUE"), source)
-    };
+pub(super) fn positions(dialect: Dialect) -> String {
+    let seqno = |name: &str| variables("global_status", "wsrep_last_committed", &format!("'{name}'"), dialect);
     let position = |name: &str| format!("SELECT 'variable' AS fact, '', '{name}', '', @@global.{name}");
-    let statements =
-        [seqno("seqno_before"), position("gtid_binlog_pos"), position("gtid_slave_pos"), seqno("seqno_after")];
+    let gtids = if dialect.is_mysql() { &[][..] } else { &["gtid_binlog_pos", "gtid_slave_pos"] };
+
+    let mut statements = vec![seqno("seqno_before")];
+    statements.extend(gtids.iter().copied().map(position));
+    statements.push(seqno("seqno_after"));
     section("positions", &statements.join("; "))
 }
 
-fn account_queries() -> Vec<(&'static str, String)> {
+/// Returns an expression that lists the granted ones among the privileges `names`, whose columns end in `_priv`.
+pub(super) fn privilege_list(names: &str) -> String {
+    let granted = Vec::from_iter(names.split(' ').map(|name| format!("IF({name}_priv = 'Y', '{name}', NULL)")));
+    format!("CONCAT_WS(',', {})", granted.join(", "))
+}
+
+/// Returns the statements for MariaDB's accounts.
+fn mariadb_accounts() -> String {
     let member = |name: &str| format!("JSON_VALUE(Priv, '$.{name}')");
     // An option that was reset is stored as zero or as an empty string, and one that was never set is missing.
     let option = |name| format!("IFNULL(NULLIF(NULLIF(NULLIF({}, '0'), '0.000000'), 'false'), '')", member(name));
@@ -165,27 +201,37 @@ fn account_queries() -> Vec<(&'static str, String)> {
         facts("account", &format!("User, Host, 'privileges', IFNULL({}, '0')", member("access")), "mysql.global_priv"),
         facts("password", &format!("User, Host, '', {credentials}"), "mysql.global_priv"),
     ];
-    let granted: Vec<String> =
-        DATABASE_PRIVILEGES.split(' ').map(|name| format!("IF({name}_priv = 'Y', '{name}', NULL)")).collect();
+    accounts.join("; ")
+}
+
+fn account_queries(dialect: Dialect) -> Queries {
     let grant = |target: &str, privileges: &str, table: &str| {
         facts("grant", &format!("User, Host, CONCAT_WS(' ', {target}), {privileges}"), &format!("mysql.{table}"))
     };
+    let (accounts, privileges, roles) = match dialect {
+        Dialect::Mariadb => (
+            mariadb_accounts(),
+            format!("{DATABASE_PRIVILEGES} Delete_history"),
+            Some(grant("'of role', Role", "Admin_option", "roles_mapping")),
+        ),
+        _ => (mysql::accounts(DATABASE_PRIVILEGES, dialect), DATABASE_PRIVILEGES.to_owned(), mysql::roles(dialect)),
+    };
     vec![
-        ("accounts", accounts.join("; ")),
-        ("database grants", grant("'on', Db", &format!("CONCAT_WS(',', {})", granted.join(", ")), "db")),
+        ("accounts", accounts),
+        ("database grants", grant("'on', Db", &privilege_list(&privileges), "db")),
         ("table grants", grant("'on', CONCAT(Db, '.', Table_name)", "Table_priv", "tables_priv")),
         ("column grants", grant("'on', CONCAT_WS('.', Db, Table_name, Column_name)", "Column_priv", "columns_priv")),
         (
             "routine grants",
             grant("'on', Routine_type, CONCAT_WS('.', Db, BINARY Routine_name)", "Proc_priv", "procs_priv"),
         ),
-        ("roles", grant("'of role', Role", "Admin_option", "roles_mapping")),
+        ("roles", roles.unwrap_or_else(|| EMPTY_QUERY.to_owned())),
         ("proxies", grant("'of proxy', Proxied_user, Proxied_host", "With_grant", "proxies_priv")),
     ]
 }
 
 /// The code of stored programs can contain secrets, so only its digest leaves the server.
-fn program_queries() -> Vec<(&'static str, String)> {
+fn program_queries() -> Queries {
     let routine =
         "db, name, type, SHA2(CONCAT_WS('|', param_list, returns, body, definer, security_type, sql_mode), 256)";
     let event = "db, name, '', SHA2(CONCAT_WS('|', body, definer, interval_value, interval_field), 256)";
@@ -199,12 +245,12 @@ fn program_queries() -> Vec<(&'static str, String)> {
 }
 
 /// Counters and statistics, such as `AUTO_INCREMENT` and index cardinality, are not selected.
-fn table_queries() -> Vec<(&'static str, String)> {
+fn table_queries(dialect: Dialect) -> Queries {
     let table = "TABLE_NAME, '', CONCAT_WS(' ', TABLE_TYPE, CONCAT('ENGINE=', ENGINE), CONCAT('COLLATE=', TABLE_COLLATION), \
                  NULLIF(CREATE_OPTIONS, ''))";
-    let column = "TABLE_NAME, COLUMN_NAME, CONCAT_WS(' ', IF(IS_GENERATED = 'ALWAYS', IF(EXTRA LIKE 'VIRTUAL%', 'VIRTUAL', \
+    let column = "TABLE_NAME, COLUMN_NAME, CONCAT_WS(' ', IF(GENERATION_EXPRESSION <> '', IF(EXTRA LIKE 'VIRTUAL%', 'VIRTUAL', \
                   'STORED'), NULL), COLUMN_TYPE, CONCAT('COLLATE ', COLLATION_NAME), IF(IS_NULLABLE = 'NO', 'NOT NULL', \
-                  'NULL'), CONCAT('DEFAULT ', COLUMN_DEFAULT), NULLIF(EXTRA, ''), GENERATION_EXPRESSION)";
+                  'NULL'), CONCAT('DEFAULT ', COLUMN_DEFAULT), NULLIF(EXTRA, ''), NULLIF(GENERATION_EXPRESSION, ''))";
     // MariaDB 10.5 has no column IGNORED, and skips the versioned comment that reads it.
     let index = "TABLE_NAME, INDEX_NAME, CONCAT(CASE WHEN INDEX_NAME = 'PRIMARY' THEN 'PRIMARY ' WHEN NON_UNIQUE = 0 THEN \
                  'UNIQUE ' WHEN INDEX_TYPE IN ('FULLTEXT', 'SPATIAL', 'VECTOR') THEN CONCAT(INDEX_TYPE, ' ') ELSE '' END, \
@@ -230,7 +276,13 @@ fn table_queries() -> Vec<(&'static str, String)> {
     let reference_systems =
         schema_facts("srid", "GEOMETRY_COLUMNS", "G_TABLE_SCHEMA", "G_TABLE_NAME, G_GEOMETRY_COLUMN, SRID")
             + " AND SRID <> 0";
+    let checks = of_constraint("check", "CHECK_CONSTRAINTS", "TABLE_NAME, CONSTRAINT_NAME, CHECK_CLAUSE");
     let algorithms = of_table("algorithm", "VIEWS", "TABLE_NAME, '', ALGORITHM");
+    let [reference_systems, checks, algorithms] = match dialect {
+        Dialect::Mariadb => [reference_systems, checks, algorithms],
+        _ => [mysql::reference_systems(dialect), mysql::checks(dialect), None]
+            .map(|query| query.unwrap_or_else(|| EMPTY_QUERY.to_owned())),
+    };
     let references = of_table("foreign key", "KEY_COLUMN_USAGE", reference);
     let foreign_keys = format!(
         "{references} AND REFERENCED_TABLE_NAME IS NOT NULL {by_table}, CONSTRAINT_NAME UNION ALL {}",
@@ -247,7 +299,7 @@ fn table_queries() -> Vec<(&'static str, String)> {
         ("columns", format!("{comments}; {reference_systems}; {}", of_table("column", "COLUMNS", column))),
         ("indexes", format!("{} {by_table}, INDEX_NAME", of_table("index", "STATISTICS", index))),
         ("foreign keys", foreign_keys),
-        ("checks", of_constraint("check", "CHECK_CONSTRAINTS", "TABLE_NAME, CONSTRAINT_NAME, CHECK_CLAUSE")),
+        ("checks", checks),
         ("partitions", of_table("partition", "PARTITIONS", partition) + " AND PARTITION_NAME IS NOT NULL"),
         ("views", format!("{algorithms}; {}", of_table("view", "VIEWS", view))),
     ]
@@ -304,7 +356,10 @@ pub(crate) fn to_catalog_lines(output: &str) -> String {
             |name: &str| columns.iter().zip(&cells).find(|(column, _)| *column == name).map_or("", |(_, cell)| *cell);
         let first_column = columns.first().map_or("", String::as_str);
         match cells[..] {
-            ["fact", _, _, _, _] | ["Connection_name" | "File", _, _, ..] => columns = split_row(line),
+            ["fact", _, _, _, _] | ["Connection_name" | "Slave_IO_State" | "Replica_IO_State" | "File", _, _, ..] => {
+                // MySQL 8.4 has renamed the columns of a channel.
+                columns = split_row(&line.replace("Replica_", "Slave_").replace("Source_", "Master_"));
+            }
             [heading] if heading.starts_with("Grants for ") => columns = vec!["Grants".to_owned()],
             [error] if error.starts_with("ERROR ") => {
                 lines += &format_row(["error", "", "", "", &describe_error(error)])
@@ -328,7 +383,8 @@ pub(crate) fn to_catalog_lines(output: &str) -> String {
             [kind, schema, name, part, value] if first_column == "fact" => {
                 lines += &format_row([kind, schema, name, part, value]);
             }
-            [name, ..] if first_column == "Connection_name" && cells.len() == columns.len() => {
+            [_, ..] if matches!(first_column, "Connection_name" | "Slave_IO_State") && cells.len() == columns.len() => {
+                let name = if first_column == "Connection_name" { cell(first_column) } else { cell("Channel_Name") };
                 let source = format!("{}:{}", cell("Master_Host"), cell("Master_Port"));
                 let state = CHANNEL_COLUMNS.map(|column| format!("{column}={}", cell(column)));
                 lines += &format_row(["channel", "", name, &source, &state.join(", ")]);
@@ -345,6 +401,8 @@ fn setting_row(name: &str, kind: &str, value: &str) -> Option<String> {
     let name = name.to_lowercase();
     match settings().class_of(&name) {
         SettingClass::Specific | SettingClass::Harmless => None,
+        // The table does not list which variables of MySQL differ by design.
+        SettingClass::Unknown if kind.is_empty() => None,
         SettingClass::Unknown if kind == "VARCHAR" && !PUBLIC_TEXT_VARIABLES.contains(&name.as_str()) => {
             Some(format_row(["setting", "", &name, "digest", &keyed_digest(value)]))
         }

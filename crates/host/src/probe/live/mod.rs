@@ -6,8 +6,9 @@
 
 mod address;
 pub(crate) mod catalog;
+mod catalog_mysql;
 mod host_metrics;
-mod queries;
+pub(crate) mod queries;
 mod reader;
 mod row_queries;
 
@@ -18,7 +19,8 @@ pub use address::{ConnectOptions, ServerAddress};
 use galera_rca_node::activity::NO_ANSWER;
 use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
 use galera_rca_node::status::{StatusInput, StatusSnapshot, own_address, parse_snapshots};
-use queries::{COUNTER_QUERIES, END_MARKER, LOCK_QUERIES, PRIVILEGE_CHECK, build_script};
+use galera_rca_rules::command::dialect::Dialect;
+use queries::{COUNTER_QUERIES, END_MARKER, LOGIN_STATEMENTS, build_script, lock_queries};
 pub use reader::{CatalogText, ClusterReader};
 
 use super::activation::{self, ActivationError};
@@ -71,6 +73,7 @@ struct PolledServer {
     client: Option<InteractiveProcess>,
     /// The variables and status from the last successful poll.
     snapshot: StatusSnapshot,
+    dialect: Dialect,
     /// The server's PID, if it runs on this host.
     pid: Option<u32>,
     /// The counters and host metrics from the previous and the latest poll.
@@ -165,8 +168,8 @@ impl LivePoller {
 
 impl PolledServer {
     fn new(address: ServerAddress) -> Self {
-        let (client, snapshot, pid, counters, tables) = Default::default();
-        Self { address, client, snapshot, pid, counters, tables, is_login_refused: false }
+        let (client, snapshot, dialect, pid, counters, tables) = Default::default();
+        Self { address, client, snapshot, dialect, pid, counters, tables, is_login_refused: false }
     }
 
     fn name(&self, options: &ConnectOptions) -> String {
@@ -215,10 +218,11 @@ impl PolledServer {
             Ok(counters) => counters,
             Err(error) => return self.record_failure(&error),
         };
-        let tables = run_statements(&mut client, LOCK_QUERIES, options.timeout);
+        self.snapshot = parse_snapshots(&counters).pop().unwrap_or_default();
+        self.dialect = Dialect::of_variables(&counters).unwrap_or_default();
+        let tables = run_statements(&mut client, &lock_queries(self.dialect), options.timeout);
         self.client = tables.is_ok().then_some(client);
         self.tables = tables.unwrap_or_else(|error| error.to_string());
-        self.snapshot = parse_snapshots(&counters).pop().unwrap_or_default();
         if is_new && !matches!(self.address, ServerAddress::Container(_)) {
             self.pid = host_metrics::find_server_pid(&self.snapshot);
         }
@@ -269,7 +273,7 @@ fn log_in(command: &CommandSpec, options: &ConnectOptions) -> Result<Result<Clie
     // Entering a container takes time, which must not be taken for a server that hangs.
     let enters_container = command.stages.iter().flatten().next().is_some_and(|program| is_container_tool(program));
     let timeout = options.timeout + if enters_container { EXEC_TIME_LIMIT } else { Duration::ZERO };
-    let response = run_statements(&mut client, PRIVILEGE_CHECK, timeout);
+    let response = run_statements(&mut client, LOGIN_STATEMENTS, timeout);
     // A missing permission says nothing about the server, which must not be reported as unresponsive.
     if let Err(QueryError::Disconnected { reason, .. }) = &response
         && enters_container
@@ -288,10 +292,10 @@ fn is_disconnected(output: &str) -> bool {
 /// Runs the statements and returns their output.
 fn run_statements(
     client: &mut InteractiveProcess,
-    statements: &[&str],
+    statements: &[impl AsRef<str>],
     timeout: Duration,
 ) -> Result<String, QueryError> {
-    let response = client.request(&build_script(statements, timeout), timeout, MAX_SMALL_FILE_BYTES, |tail| {
+    let response = client.request(&build_script(statements), timeout, MAX_SMALL_FILE_BYTES, |tail| {
         tail.ends_with(END_MARKER) || is_disconnected(tail)
     });
     if let Some(complete) = response.output.strip_suffix(END_MARKER) {

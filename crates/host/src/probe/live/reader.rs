@@ -10,8 +10,9 @@ use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES, format_row, split_row
 use galera_rca_node::configuration::address::parse_cluster_address;
 use galera_rca_node::table_rows::{Checksum, RowDigest, RowError, RowSource};
 use galera_rca_node::table_rows::{Column, Key, KeyRange, Table};
+use galera_rca_rules::command::dialect::Dialect;
 
-use super::catalog::{self, SYNC_PREFIX};
+use super::catalog;
 use super::{
     ConnectOptions, LivePoller, MAX_NODES, PolledServer, ServerAddress, connect, is_disconnected, row_queries,
 };
@@ -28,6 +29,9 @@ const MAX_POSITION_READINGS: usize = 20;
 
 /// A schema change aborts a statement that reads its table, with this error. The statement can simply be repeated.
 const ABORTED_BY_DDL: &str = "ERROR 1213 ";
+
+/// The errors with which MariaDB and MySQL end a statement at its time limit.
+const TIMEOUT_ERRORS: [&str; 2] = ["ERROR 1969 ", "ERROR 3024 "];
 
 /// The time between two checks for flow control, and the length of one back-off.
 const FLOW_CONTROL_INTERVAL: Duration = Duration::from_millis(500);
@@ -68,6 +72,7 @@ struct Connection {
     connection_count: u32,
     /// Whether the server is in the primary component, and can therefore wait for pending write-sets.
     is_member: bool,
+    dialect: Dialect,
 }
 
 impl LivePoller {
@@ -120,11 +125,11 @@ impl LivePoller {
 
 impl Connection {
     fn new(server: PolledServer, options: &ConnectOptions) -> Self {
-        let name = server.name(options);
+        let (name, dialect) = (server.name(options), server.dialect);
         // A refused login is not repeated, because each attempt counts against the account.
         let connection_count = if server.client.is_some() { 1 } else { MAX_CONNECTIONS };
         let (address, client, failure) = (server.address, server.client, failure_reason(&server.tables));
-        Self { address, name, client, is_set_up: false, failure, connection_count, is_member: false }
+        Self { address, name, client, is_set_up: false, failure, connection_count, is_member: false, dialect }
     }
 
     /// Sends statements that each end with a semicolon, and returns their output. An error means that the connection
@@ -139,7 +144,7 @@ impl Connection {
             }
         }
         let mut client = self.client.take().ok_or_else(|| self.failure.clone())?;
-        let setup = if self.is_set_up { String::new() } else { catalog::session_setup(options.timeout) };
+        let setup = if self.is_set_up { String::new() } else { catalog::session_setup(options.timeout, self.dialect) };
         let is_complete = |tail: &str| tail.ends_with(END) || is_disconnected(tail);
         let script = format!("{setup}{statements}SELECT 1 AS done;\n");
         let response = client.request(&script, options.timeout + RESPONSE_GRACE, MAX_CATALOG_BYTES, is_complete);
@@ -171,7 +176,7 @@ impl Connection {
 
     fn read_catalog(&mut self, options: &ConnectOptions) -> (String, Catalog) {
         let mut text = catalog::header();
-        let has_answered = self.read_sections(&catalog::sections(true), options, &mut text);
+        let has_answered = self.read_sections(&catalog::sections(true, self.dialect), options, &mut text);
         let parsed = Catalog::parse(&self.name, &text);
         if has_answered {
             self.read_sections(&catalog::sequence_sections(&parsed), options, &mut text);
@@ -183,7 +188,7 @@ impl Connection {
     /// Runs a query from [`row_queries`] and returns its rows. `index` identifies this server in errors.
     fn select(&mut self, index: usize, query: &str, options: &ConnectOptions) -> Result<Vec<Vec<String>>, RowError> {
         const ATTEMPTS: usize = 3;
-        let statement = format!("{}{query}; ", if self.is_member { SYNC_PREFIX } else { "" });
+        let statement = if self.is_member { catalog::after_sync(query, self.dialect) } else { query.to_owned() } + "; ";
         let mut failure = String::new();
         for _ in 0..ATTEMPTS {
             let output = match self.request(&statement, options) {
@@ -201,7 +206,9 @@ impl Connection {
                         .map(split_row)
                         .collect());
                 }
-                Some(error) if error.starts_with("ERROR 1969 ") => return Err(RowError::Timeout(index)),
+                Some(error) if TIMEOUT_ERRORS.iter().any(|code| error.starts_with(code)) => {
+                    return Err(RowError::Timeout(index));
+                }
                 Some(error) => failure = catalog::describe_error(error),
             }
             if !failure.starts_with(ABORTED_BY_DDL) {
@@ -233,7 +240,7 @@ impl ClusterReader<'_> {
             }
             positions = self.on_servers(&logging, |_, server, options| {
                 let mut text = String::new();
-                server.read_sections(&[catalog::positions()], options, &mut text);
+                server.read_sections(&[catalog::positions(server.dialect)], options, &mut text);
                 text
             });
             for (index, text) in logging.iter().zip(&positions) {

@@ -25,7 +25,7 @@ pub(super) fn parse_dated(line: &[u8]) -> Option<LinePrefix<'_>> {
     let prefix = if separator == b'.' {
         parse_stunnel(rest).ok()?.1
     } else {
-        parse_socat(rest).or_else(|_| parse_rsyncd(rest)).ok()?.1
+        parse_socat(rest).or_else(|_| parse_rsyncd(rest)).or_else(|_| parse_peer_finder(rest)).ok()?.1
     };
     Some(LinePrefix { timestamp: Some(timestamp), ..prefix })
 }
@@ -76,6 +76,12 @@ fn parse_socat(input: &[u8]) -> PrefixResult<'_, LinePrefix<'_>> {
 fn parse_rsyncd(input: &[u8]) -> PrefixResult<'_, LinePrefix<'_>> {
     let (rest, thread) = delimited((space1, tag(&b"["[..])), number, tag(&b"]"[..])).parse(input)?;
     Ok((b"", LinePrefix { thread: Some(thread), ..parse_rsync(trim_whitespace(rest)) }))
+}
+
+/// Parses a line of the helper that entrypoints run on Kubernetes, after the timestamp: ` Peer finder enter`.
+fn parse_peer_finder(input: &[u8]) -> PrefixResult<'_, LinePrefix<'_>> {
+    (space1, tag(&b"Peer finder "[..])).parse(input)?;
+    Ok((b"", minimal_prefix(Producer::Entrypoint, trim_whitespace(input))))
 }
 
 /// Builds the prefix of an rsync message. The leading `rsync: ` or `rsync error: ` stays in the message, because the

@@ -1,4 +1,5 @@
-//! Recognizes the logs of servers that are not meant to be cluster members: asynchronous sources and replicas.
+//! Recognizes the logs of servers that are not meant to be cluster members: asynchronous sources and replicas. The
+//! logs of operators and backup jobs are none either.
 //!
 //! A member that was started without Galera by mistake logs no Galera messages either, and may be a replica too. A
 //! server is therefore considered a member unless it takes part in asynchronous replication and no member refers to it.
@@ -9,10 +10,15 @@ use crate::facts::LogFact;
 use crate::identity::id::short_host;
 use crate::ids::ClusterId;
 use crate::log::{Log, has_galera_lines};
+use crate::signs::is_beside_cluster;
 
 /// Marks the logs of non-members, and moves each to a cluster index of its own so that its lines are not evidence about
 /// a member. The logs must already have their names and cluster indexes.
 pub(crate) fn separate_non_members(logs: &mut [&mut Log]) {
+    for log in logs.iter_mut().filter(|log| is_beside_cluster(log)) {
+        log.is_outside_cluster = true;
+    }
+
     let is_candidate = |log: &Log| log.facts.get(LogFact::ReplicationRole).is_some() && !has_galera_lines(log);
     if !logs.iter().any(|log| is_candidate(log)) || !logs.iter().any(|log| has_galera_lines(log)) {
         return;

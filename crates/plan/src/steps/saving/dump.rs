@@ -163,7 +163,7 @@ impl Steps<'_> {
         if !node.is_serving() {
             allow_queries.require_status(&[("wsrep_ready", "OFF")], "the server must be out of service");
             // PXC has no global `wsrep_on`.
-            let setting = if saver.shell.host.platform.is_mysql { "wsrep_dirty_reads=ON" } else { "wsrep_on=OFF" };
+            let setting = if saver.shell.host.platform.is_mysql() { "wsrep_dirty_reads=ON" } else { "wsrep_on=OFF" };
             allow_queries.run_commands([saver.shell.sql(&format!("SET GLOBAL read_only=ON, GLOBAL {setting}"))]);
         }
 
