@@ -88,6 +88,11 @@ impl CollectObserver for NoProgress {
 }
 
 impl ContainerArgs {
+    /// Returns whether an option selects containers or pods.
+    pub(crate) fn is_used(&self) -> bool {
+        self.compose.is_some() || self.containers.is_some() || self.pods.is_some()
+    }
+
     /// Asks the platform for the containers or pods. `names` are services, containers or StatefulSets. Returns `None` if
     /// no option selects a platform.
     pub(crate) fn select(
@@ -114,11 +119,46 @@ impl ContainerArgs {
         Ok(Some(Selection::Pods(Box::new(ClusterPods::find(&kubectl, names, observer)?))))
     }
 
+    /// Returns the servers of [`Self::servers`], and separately the one at `socket` in the container or pod `name`, which need
+    /// not be among them.
+    pub(crate) fn servers_beside(
+        &self,
+        arguments: &[PathBuf],
+        ssh_config: Option<&str>,
+        name: &str,
+        socket: Option<&str>,
+    ) -> Result<Option<(Vec<ServerAddress>, ServerAddress)>> {
+        let (names, observer) = (to_names(arguments), NoProgress(Instant::now()));
+        let (mut shells, mut other) = match self.select(&names, ssh_config, &observer)? {
+            None => return Ok(None),
+            Some(Selection::Pods(pods)) => {
+                (Vec::from_iter(pods.names.iter().map(|pod| pods.shell(pod))), pods.shell(name))
+            }
+            Some(Selection::Containers(all)) => {
+                let shells = Vec::from_iter(all.iter().map(SelectedContainer::shell));
+                let engine = self.compose.as_deref().or(self.containers.as_deref()).unwrap_or_default();
+                let other = match shells.iter().find(|shell| shell.name == name) {
+                    Some(selected) => selected.clone(),
+                    None => containers::by_name(engine, &[name.to_owned()], ssh_config, &observer)?[0].shell(),
+                };
+                (shells, other)
+            }
+        };
+
+        other.socket = socket.map(str::to_owned);
+        shells.retain(|shell| *shell != other);
+        Ok(Some((shells.into_iter().map(ServerAddress::Container).collect(), ServerAddress::Container(other))))
+    }
+
     /// Selects like [`Self::select`] with the arguments of `stall` or `compare`, and returns the servers to query.
-    pub(crate) fn servers(&self, arguments: &[PathBuf]) -> Result<Option<Vec<ContainerServer>>> {
-        let names = Vec::from_iter(arguments.iter().map(|argument| argument.to_string_lossy().into_owned()));
+    pub(crate) fn servers(
+        &self,
+        arguments: &[PathBuf],
+        ssh_config: Option<&str>,
+    ) -> Result<Option<Vec<ContainerServer>>> {
+        let names = to_names(arguments);
         let server = |shell, container| ContainerServer { address: ServerAddress::Container(shell), container };
-        Ok(self.select(&names, None, &NoProgress(Instant::now()))?.map(|selection| match selection {
+        Ok(self.select(&names, ssh_config, &NoProgress(Instant::now()))?.map(|selection| match selection {
             Selection::Containers(all) => {
                 all.iter().map(|container| server(container.shell(), container.describe())).collect()
             }
@@ -127,4 +167,8 @@ impl ContainerArgs {
             }
         }))
     }
+}
+
+fn to_names(arguments: &[PathBuf]) -> Vec<String> {
+    arguments.iter().map(|argument| argument.to_string_lossy().into_owned()).collect()
 }

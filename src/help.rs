@@ -40,7 +40,7 @@ const COMMON_OPTIONS: [(&str, &str); 14] = [
     ("timeline", "node since until incident only kind all format json redact"),
     ("whois", "node format json"),
     ("stall", "watch save user socket defaults-file interval timeout json full"),
-    ("compare", "rows show-values keep user socket defaults-file json full redact"),
+    ("compare", "rows show-values merge-from output keep ssh user defaults-file json full redact"),
     ("check", "before-restart as node diff upgrade-to cert key ca expiry ignore json"),
     ("verify", "yes dry-run ssh on config user socket defaults-file timeout json full"),
     ("bootstrap", "size without node format json"),

@@ -12,8 +12,9 @@ use anyhow::{Result, anyhow};
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use galera_rca_diagnosis::check::node_files::StatusInput;
+use galera_rca_host::collect::ssh::SshTarget;
 use galera_rca_host::probe::client::{self, ClientOptions};
-use galera_rca_host::probe::live::{ConnectOptions, LivePoller, ServerAddress};
+use galera_rca_host::probe::live::{ConnectOptions, LivePoller, ServerAddress, SshServer};
 use galera_rca_host::probe::local_node;
 use galera_rca_host::probe::program::ProgramError;
 use galera_rca_log::parse::sensitive::PasswordMask;
@@ -58,6 +59,10 @@ impl ClientArgs {
         ClientOptions { user: self.user.clone(), socket: self.socket.clone(), option_file: self.defaults_file.clone() }
     }
 
+    pub(crate) fn local_server(&self) -> ServerAddress {
+        self.socket.clone().map_or(ServerAddress::ClientDefault, ServerAddress::Socket)
+    }
+
     /// Creates a poller for the given servers, or for the local server if `addresses` is empty. With a single server,
     /// its cluster members are polled too, unless `is_alone` is set.
     pub(crate) fn poller(
@@ -67,9 +72,9 @@ impl ClientArgs {
         extra_port: Option<u16>,
         is_alone: bool,
     ) -> LivePoller {
-        let ClientOptions { user, socket, option_file } = self.to_options();
+        let ClientOptions { user, option_file, .. } = self.to_options();
         if addresses.is_empty() {
-            addresses.push(socket.map_or(ServerAddress::ClientDefault, ServerAddress::Socket));
+            addresses.push(self.local_server());
         }
         let finds_members =
             !is_alone && matches!(&addresses[..], [only] if !matches!(only, ServerAddress::Container(_)));
@@ -82,6 +87,49 @@ impl ClientArgs {
         };
         LivePoller::new(addresses, options, finds_members)
     }
+}
+
+/// The options that reach servers over SSH.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct SshArgs {
+    /// Query the server on HOST over SSH (repeatable).
+    ///
+    /// The client on that host is run with sudo, unless your ~/.my.cnf there has an account. Add :SOCKET for another
+    /// server on the host.
+    #[arg(long = "ssh", value_name = "[USER@]HOST", help_heading = help::CONNECTION)]
+    hosts: Vec<String>,
+    /// Use FILE instead of ~/.ssh/config.
+    #[arg(long, value_name = "FILE", help_heading = help::CONNECTION)]
+    ssh_config: Option<String>,
+}
+
+impl SshArgs {
+    pub(crate) fn is_used(&self) -> bool {
+        !self.hosts.is_empty()
+    }
+
+    pub(crate) fn config(&self) -> Option<&str> {
+        self.ssh_config.as_deref()
+    }
+
+    /// Returns the servers that `--ssh` names.
+    pub(crate) fn addresses(&self) -> Result<Vec<ServerAddress>> {
+        self.hosts.iter().map(|host| self.address(host)).collect()
+    }
+
+    /// Parses `[USER@]HOST[:SOCKET]`.
+    pub(crate) fn address(&self, argument: &str) -> Result<ServerAddress> {
+        let (login, socket) = split_socket(argument);
+        let target = SshTarget::parse(login).ok_or_else(|| {
+            anyhow!("invalid host '{argument}'; use [USER@]HOST[:SOCKET], and put other SSH options in ~/.ssh/config")
+        })?;
+        Ok(ServerAddress::Ssh(SshServer { target, config: self.ssh_config.clone(), socket: socket.map(str::to_owned) }))
+    }
+}
+
+/// Splits `NAME:/PATH` into the name and the absolute path of a socket.
+pub(crate) fn split_socket(argument: &str) -> (&str, Option<&str>) {
+    argument.find(":/").map_or((argument, None), |colon| (&argument[..colon], Some(&argument[colon + 1..])))
 }
 
 /// The options for polling running servers.

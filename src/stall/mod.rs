@@ -24,7 +24,7 @@ use super::terminal;
 pub(crate) fn run(options: &StallArgs) -> Result<u8> {
     // Report a mistyped rule before polling, which takes several seconds.
     options.ignore.validate(&options.rules)?;
-    let mut servers = options.platform.servers(&options.inputs)?;
+    let mut servers = options.platform.servers(&options.inputs, None)?;
     if servers.is_none() && options.inputs.is_empty() && options.nodes.is_empty() && !options.polling.has_own_login() {
         servers = ContainerServer::of_kolla_host().map(|server| vec![server]);
     }

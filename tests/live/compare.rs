@@ -241,6 +241,15 @@ fn check_remaining_faults(cluster: &mut TestCluster) {
     repair(cluster, &[]);
     assert_equal(cluster, &[]);
 
+    let set_start = |node: &TestNode, hour: u8| {
+        node.sql(&format!("SET wsrep_on=OFF; UPDATE mysql.event SET starts = '2030-01-01 0{hour}:00:00'"));
+    };
+    cluster.nodes.iter().for_each(|node| set_start(node, 3));
+    set_start(&cluster.nodes[2], 4);
+    expect(cluster, &[], "compare-programs-differ", "node3");
+    set_start(&cluster.nodes[2], 3);
+    assert_equal(cluster, &[]);
+
     cluster.nodes[1].sql("CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT=1, MASTER_USE_GTID=slave_pos");
     expect(cluster, &[], "compare-replica-without-position", "node2");
     cluster.nodes[1].sql("SET GLOBAL gtid_slave_pos='9-100-22'");

@@ -7,6 +7,7 @@ mod commands;
 mod compare;
 mod faults;
 mod follow;
+mod merge;
 mod mysql;
 mod option_files;
 mod own_log;

@@ -29,6 +29,13 @@ pub struct Fact {
     pub line: u64,
 }
 
+impl Fact {
+    /// Returns the value as it is in every release. MariaDB 10.6 renamed the character set utf8.
+    pub fn comparable_value(&self) -> String {
+        self.value.replace("utf8mb3", "utf8")
+    }
+}
+
 /// The facts about one server.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
@@ -80,6 +87,20 @@ impl Catalog {
             Some(result) => result.as_ref().copied().map_err(String::as_str),
             None => Err(self.failure.as_deref().unwrap_or("the saved catalog is incomplete")),
         }
+    }
+
+    /// Checks that the sections were read, by a user with the given global privileges.
+    ///
+    /// # Errors
+    /// Returns the reason why they were not.
+    pub fn check_access(&self, sections: &[&str], privileges: &[&str]) -> Result<(), String> {
+        for privilege in privileges {
+            self.check_section("privileges")?;
+            if !self.of_kind("privilege").any(|fact| fact.name == *privilege || fact.name == "ALL PRIVILEGES") {
+                return Err(format!("the database user needs the {privilege} privilege on *.*"));
+            }
+        }
+        Ok(sections.iter().try_for_each(|section| self.check_section(section))?)
     }
 
     /// Returns the facts of one kind, in the order of their lines.
@@ -143,6 +164,9 @@ pub fn split_row(row: &str) -> Vec<String> {
 }
 
 fn unescape(cell: &str) -> String {
+    if !cell.contains('\\') {
+        return cell.to_owned();
+    }
     let mut text = String::with_capacity(cell.len());
     let mut characters = cell.chars();
     while let Some(character) = characters.next() {

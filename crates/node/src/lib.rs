@@ -36,5 +36,4 @@ pub mod state_file;
 pub mod status;
 pub mod storage;
 pub mod supervision;
-pub mod table_rows;
 pub mod tls_facts;

@@ -56,6 +56,9 @@ pub struct FixOutline {
     /// Where the first screen leaves the rest to the runbook. Absent if it has all steps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pause: Option<Pause>,
+    /// The nodes whose hosts could not be reached. `--without` gives a plan for the case that they are lost.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreached_hosts: Vec<NodeId>,
 }
 
 /// A point at which no server waits for the next step, so that a reader has time to get the runbook.
@@ -167,7 +170,8 @@ impl FixOutline {
     fn new(items: Vec<OutlineItem>, way_out: Option<WayOut>) -> Self {
         let risk = items.iter().map(|item| item.risk).max().unwrap_or(Risk::None);
         let lines = items.iter().flat_map(|item| item.lines.clone()).collect();
-        let outline = Self { text: String::new(), risk, lines, items, way_out, pause: None };
+        let outline =
+            Self { text: String::new(), risk, lines, items, way_out, pause: None, unreached_hosts: Vec::new() };
         let mut steps = Vec::new();
         for (prefix, items) in outline.numbered() {
             steps.push(prefix + &Vec::from_iter(items.iter().map(OutlineItem::summary)).join(" "));
@@ -244,7 +248,11 @@ impl FixOutline {
         }
 
         let has_work = items.iter().any(|item| !matches!(item.action, Action::Protect | Action::Inspect));
-        has_work.then(|| Self { pause, ..Self::new(items, way_out(&steps, form)) })
+        has_work.then(|| Self {
+            pause,
+            unreached_hosts: plan.unreached_hosts.clone(),
+            ..Self::new(items, way_out(&steps, form))
+        })
     }
 
     /// Returns the outline without a pause, if it has the commands of all steps.

@@ -105,6 +105,9 @@ pub struct Plan {
     pub postponed: Vec<Step>,
     /// Advice for after the recovery.
     pub prevention: Vec<String>,
+    /// The nodes whose hosts `collect` could not reach. Not serialized.
+    #[serde(skip)]
+    pub unreached_hosts: Vec<NodeId>,
     /// Whether this is the result of [`Self::shortened`]. Not serialized.
     #[serde(skip)]
     pub is_short: bool,

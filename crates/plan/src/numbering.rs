@@ -89,5 +89,5 @@ fn is_precaution(step: &Step) -> bool {
 
 /// Returns whether an action that FIX leaves out cleans up after the preceding one, instead of preparing the next.
 fn is_completion(step: &Step) -> bool {
-    matches!(step.action, Action::Fix | Action::CloseVolume | Action::Verify)
+    matches!(step.action, Action::Fix | Action::CloseVolume | Action::Verify | Action::Merge)
 }

@@ -70,13 +70,12 @@ const FILLABLE: &[(&str, &str, Lookup)] = &[
         "what follows the colon in wsrep_sst_auth, in this file",
         Lookup::Run("sudo grep -rls wsrep.sst.auth /etc/mysql /etc/my.cnf*"),
     ),
+    ("host", "the host of the node that the step names", Lookup::Run("hostname")),
     (
-        "account_file",
-        "an option file whose [client] group has the user and the password of an account that may log in to each node \
-         from here, with the privileges SELECT, SHOW VIEW, TRIGGER, PROCESS and SLAVE MONITOR",
-        Lookup::Sql("SELECT user, host FROM mysql.user"),
+        "member",
+        "the host of a node that is Primary and Synced",
+        Lookup::Sql("SHOW STATUS LIKE 'wsrep_incoming_addresses'"),
     ),
-    ("database", "a database of your application", Lookup::Sql("SHOW DATABASES")),
 ];
 
 /// Returns whether a plan may ask a person for the value with this name.

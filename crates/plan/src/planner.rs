@@ -76,6 +76,8 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
     plan.steps.iter_mut().chain(&mut plan.continuation).for_each(|step| step.add_default_branch(&collect));
     plan.placeholders = placeholders::find(&[&plan.steps[..], &plan.continuation].concat(), &steps.cluster_shell());
     numbering::number_plan(&mut plan);
+    plan.unreached_hosts =
+        observed.nodes.iter().filter(|node| node.is_host_unreachable).map(|node| node.id.clone()).collect();
     plan.fix = FixOutline::of_plan(&plan).map(|outline| outline.text);
     Some(plan)
 }
@@ -351,6 +353,7 @@ impl<'a> Planner<'a> {
             steps,
             postponed: Vec::new(),
             prevention: repairs.prevention.clone(),
+            unreached_hosts: Vec::new(),
             is_short: false,
         }
     }

@@ -341,7 +341,7 @@ pub(crate) struct DumpScope<'a> {
 
 impl DumpScope<'_> {
     /// Returns the template of the dump's options, and its values. The rows are sorted and have one line each, so that
-    /// `diff` can compare two dumps.
+    /// a person can search them.
     pub(crate) fn arguments(&self) -> (String, CommandValues) {
         let mut values = CommandValues::new();
         if let Some((schema, table)) = self.table.and_then(|table| table.split_once('.')) {

@@ -41,8 +41,7 @@ fn shorten_step(full: &Step) -> Step {
     if has_guard && full.branches.iter().any(clears_data) {
         step.text += " If that refuses, `galera-rca runbook --full` has the steps that save the data first.";
     }
-    if step.action == Action::Merge {
-        step.example = Default::default();
+    if step.action == Action::Merge && !std::mem::take(&mut step.example).is_empty() {
         step.text += " `galera-rca runbook --full` has the commands that read the save.";
     }
     step
@@ -67,6 +66,8 @@ fn is_needed(step: &Step, branch: &Branch) -> bool {
         Action::Bootstrap => true,
         // Without the stop, a new plan would ask for the same dump.
         Action::Dump if branch.on_failure => true,
+        // A new plan would only ask for the same stop.
+        Action::Stop if branch.on_failure => !step.stops_member,
         // These say what a difference means for the data.
         Action::Verify if branch.on_failure => true,
         _ => is_instruction || !is_remedy_for_failure,

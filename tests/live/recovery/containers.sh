@@ -101,11 +101,6 @@ check_cluster() {
 
 create_schema() { sql "$1" 'CREATE DATABASE shop; CREATE TABLE shop.orders (id BIGINT PRIMARY KEY, version INT)'; }
 
-# apply_saved_rows FILE NODE: applies the rows of a dump to the cluster, as a person would after reviewing them.
-apply_saved_rows() {
-    sql "$2" "USE shop; $(sed -n 's/^INSERT INTO .orders./INSERT IGNORE INTO orders/p' "$1")"
-}
-
 # galera_options PEERS [PROVIDER_OPTIONS]: prints the option file of the cluster.
 galera_options() {
     cat <<END

@@ -258,10 +258,25 @@ check_cluster() {
     done
 }
 
-# Applies the rows of the newest dump on a host to the cluster, as a person would after reviewing them.
-apply_saved_rows() {
-    # shellcheck disable=SC2016
-    on "$1" 'sed -n "s/^INSERT INTO .orders./INSERT IGNORE INTO orders/p" "$(ls -t /var/lib/*.sql /var/lib/mysql.copy-*/*.sql 2>/dev/null | head -n 1)" | mariadb shop'
+create_items() {
+    sql db1 "USE shop; CREATE OR REPLACE TABLE items (id INT AUTO_INCREMENT PRIMARY KEY, origin VARCHAR(9), version INT);
+        INSERT INTO items SELECT seq, 'old', 1 FROM seq_1_to_20"
+    check_cluster
+}
+
+# change_items HOST ID: inserts, updates and deletes rows on one side, and records what it then has.
+change_items() {
+    sql "$1" "USE shop; INSERT INTO items (origin, version) SELECT '$1', seq FROM seq_1_to_$((3 * $2));
+        UPDATE items SET origin = '$1' WHERE id IN ($2, 10); DELETE FROM items WHERE id = $2 + 10; SELECT * FROM items" >"$lab/items-$1"
+}
+
+# check_merge WINNER LOSER: fails unless the cluster has each row of the winner, and has or lists each row of the loser.
+check_merge() {
+    sql "$1" 'SET wsrep_sync_wait = 1; SELECT * FROM shop.items' >$lab/rows
+    if grep -vxFf $lab/rows "$lab/items-$1"; then echo 'these rows of the winner have changed'; return 1; fi
+    sed -n "s/^--   $2: (\([0-9]*\), '\(.*\)', \([0-9]*\))\$/\1\t\2\t\3/p" "$desk/$2-merge.sql" | grep . >>$lab/rows
+    if grep -vxFf $lab/rows "$lab/items-$2"; then echo 'these rows of the loser are neither merged nor listed'; return 1; fi
+    if on "$2" 'pgrep -u root -x mariadbd'; then echo 'the separate server still runs'; return 1; fi
 }
 
 # Prints the checksums of the InnoDB and Aria files and of the tables in a directory.

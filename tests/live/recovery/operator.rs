@@ -393,13 +393,15 @@ impl<'a> Operator<'a> {
         self.changes += usize::from(step.action.is_change() && !is_temporary_pod);
         self.provide(step)?;
         let scenario: &'a Scenario = self.scenario;
-        if let Some(script) = scenario.read_save.as_ref().filter(|_| step.action == Action::Merge) {
+        let shows_save = step.action == Action::Merge && !step.example.is_empty();
+        if let Some(script) = scenario.read_save.as_ref().filter(|_| shows_save) {
             self.read_save(step, script)?;
         }
         let is_about_tables = step.action == Action::Verify && matches!(step.role, NodeRole::Donor | NodeRole::Joiner);
         let runs_once = step.role == NodeRole::Operator;
         for host in step.nodes.iter().map(NodeId::name).take(if runs_once { 1 } else { usize::MAX }) {
             let step = &with_container(step, host);
+            let host = if runs_once && matches!(step.action, Action::Merge | Action::Compare) { "desk" } else { host };
             // Each command gets a new shell, as if it were pasted into another terminal.
             for command in &step.run {
                 self.commands += 1;
@@ -547,7 +549,7 @@ impl<'a> Operator<'a> {
         }
         let scenario: &'a Scenario = self.scenario;
         for (index, provision) in scenario.provide.iter().enumerate() {
-            let is_asked = matches!(step.action, Action::Fix | Action::Merge)
+            let is_asked = step.action == Action::Fix
                 && Regex::new(&provision.when_asked)
                     .expect("a regex")
                     .is_match(&format!("{} {}", step.text, step.paste));

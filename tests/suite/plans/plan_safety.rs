@@ -68,10 +68,8 @@ fn a_stale_bootstrap_saves_both_sides_and_ends_with_the_choice() {
     let case = "stale-node-was-bootstrapped";
     let steps = runbook(case, &[]);
     assert_eq!(outline(&steps), ["StopWrites db1", "Dump db1", "CopyData db2", "Dump db2", "Decide"]);
-    assert!(
-        steps.iter().any(|step| step.run == ["diff mysql.db1-dump-20261226-171309.sql db2-dump.sql"]),
-        "{steps:#?}"
-    );
+    let counts = |command: &String| command.starts_with("galera-rca compare --ssh db1 --merge-from db2:");
+    assert!(steps.iter().any(|step| step.run.iter().any(counts)), "{steps:#?}");
     assert!(ends_by_offering(&steps, "--keep db1") && ends_by_offering(&steps, "--keep db2"));
     assert!(fix(case).contains("Do not start or restart db2"), "{}", fix(case));
 
@@ -144,6 +142,11 @@ fn an_unreachable_host_can_be_given_up_before_anything_is_stopped() {
     let steps = runbook("one-host-gone-for-good", &[]);
     assert_eq!(outline(&steps), ["Decide"]);
     assert!(ends_by_offering(&steps, "--without db3"), "{steps:#?}");
+}
+
+#[test]
+fn the_first_screen_shows_the_way_back_without_a_dead_host() {
+    assert!(fix("one-host-gone-for-good").contains("--without db3"), "{}", fix("one-host-gone-for-good"));
 }
 
 #[test]

@@ -13,7 +13,7 @@ use galera_rca_plan::fault::OpenFault;
 use galera_rca_plan::host::{BootstrapSetting, BootstrapSettingKind, Host};
 use galera_rca_plan::procedure::without_evidence;
 use galera_rca_plan::state::{Condition, Node, Origin, Side, UniqueData};
-use galera_rca_plan::{Action, ClusterState, Plan, Precondition, Repairs, Step, plan, safety};
+use galera_rca_plan::{Action, Branch, ClusterState, Plan, Precondition, Repairs, Step, plan, safety};
 use galera_rca_rules::tables::{Procedure, procedures};
 use galera_rca_text::node_id::NodeId;
 use regex::Regex;
@@ -296,7 +296,10 @@ fn a_failed_dump_ends_the_plan_and_leaves_no_file_to_compare() {
     let case = Case::of("stale-node-was-bootstrapped");
     let steps = case.steps(&[]);
     for step in steps.iter().filter(|step| matches!(step.action, Action::Dump | Action::CopyData)) {
-        assert!(step.branches.iter().all(|branch| outline(&branch.steps) == ["Collect"]), "{step:#?}");
+        let ends_plan = |branch: &Branch| outline(&branch.steps) == ["Collect"];
+        let forces_recovery = |branch: &Branch| branch.steps[0].run.concat().contains("--innodb-force-recovery");
+        assert!(step.branches.iter().all(|branch| ends_plan(branch) || forces_recovery(branch)), "{step:#?}");
+        assert!(step.branches.iter().any(ends_plan), "{step:#?}");
     }
 
     let dump = in_sandbox(&case, step_of(&steps, Action::Dump));

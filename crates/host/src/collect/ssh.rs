@@ -105,7 +105,7 @@ impl SshTarget {
     }
 
     /// Returns the local command whose next argument is run by a shell on the host.
-    pub(super) fn command(&self, ssh_config: Option<&str>) -> Vec<String> {
+    pub(crate) fn command(&self, ssh_config: Option<&str>) -> Vec<String> {
         let mut argv: Vec<&str> = SSH_COMMAND.split(' ').collect();
         argv.extend(ssh_config.into_iter().flat_map(|file| ["-F", file]));
         argv.extend(self.user.iter().flat_map(|user| ["-l", user]));
@@ -113,7 +113,7 @@ impl SshTarget {
     }
 
     /// Returns `HOST` or `USER@HOST`.
-    pub(super) fn login(&self) -> String {
+    pub(crate) fn login(&self) -> String {
         self.user.as_ref().map_or_else(|| self.host.clone(), |user| format!("{user}@{}", self.host))
     }
 }

@@ -65,11 +65,13 @@ pub struct ContainerShell {
     pub name: String,
     /// The tool that runs its further arguments in the container, such as `docker exec -i db1`.
     exec: ContainerTool,
+    /// The socket of the server in the container, or `None` for that in its option files.
+    pub socket: Option<String>,
 }
 
 impl ContainerShell {
     pub(crate) fn new(name: &str, exec: ContainerTool) -> Self {
-        Self { name: name.to_owned(), exec }
+        Self { name: name.to_owned(), exec, socket: None }
     }
 
     /// Returns the local command that runs `command` in the container.

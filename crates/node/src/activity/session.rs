@@ -105,6 +105,13 @@ impl ProcessListEntry {
         self.is_system() && !self.command.starts_with("Slave") && self.command != "Daemon"
     }
 
+    /// Returns whether this is the connection that has read the process list. `collect` keeps only the first word of that
+    /// statement.
+    pub fn is_sampler(&self) -> bool {
+        let statement = self.statement.to_ascii_uppercase();
+        self.time < 1.0 && !self.is_idle() && (statement.contains("PROCESSLIST") || statement == "SHOW …")
+    }
+
     /// Returns whether this is a client connection that is not running a statement.
     pub fn is_idle(&self) -> bool {
         !self.is_system() && self.command == "Sleep"

@@ -160,16 +160,6 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Has a person recover the rows that only one of the `rebuilt` nodes had.
-    fn merge_unique_data(&mut self, rebuilt: &[Node]) {
-        for node in rebuilt.iter().filter(|node| node.unique.is_some()) {
-            // The name of a dump depends on the state in which it was taken.
-            let observed = self.state.nodes.iter().find(|observed| observed.id == node.id);
-            let dumped = Node { condition: observed.unwrap_or(node).condition, ..node.clone() };
-            self.push(self.steps.merge(&dumped, self.has_planned(Action::Dump, node)));
-        }
-    }
-
     /// Has a person look for what keeps a node out, if no input is from it and no step repairs or examines it.
     pub(super) fn examine_if_unexplained(&mut self, node: &Node) {
         let is_unseen = self.state.nodes.iter().any(|observed| observed.id == node.id && observed.is_unseen_and_out());

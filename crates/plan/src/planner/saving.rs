@@ -2,6 +2,7 @@
 
 use galera_rca_rules::tables::RunbookStage;
 
+use super::isolation::stops_writes_for_choice;
 use super::situation::Situation;
 use super::{Planner, append, is_trusted};
 use crate::state::{Condition, Node};
@@ -11,8 +12,9 @@ use crate::{Action, Step, Subject};
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Comparison {
     BinaryLogs,
+    /// `galera-rca compare --merge-from` after a dump of each side, for which a stopped one is copied.
     Dumps,
-    /// `galera-rca compare --rows`, which needs running servers and a login on each.
+    /// The same without dumps and copies, and so only for running sides.
     Rows,
 }
 
@@ -152,11 +154,20 @@ impl Planner<'_> {
                     .for_each(|step| append(&mut compare, step));
                 compare
             }
-            Comparison::Dumps => {
-                sides.retain(|node| self.has_planned(Action::Dump, node));
-                Vec::from_iter(steps.compare_dumps(&sides))
+            Comparison::Dumps | Comparison::Rows => {
+                // Only the first side may still take writes.
+                sides.sort_by_key(|node| (!node.condition.is_member(), stops_writes_for_choice(node, self.state)));
+                steps.count_differences(&sides, |node| self.has_planned(Action::CopyData, node))
             }
-            Comparison::Rows => Vec::from_iter(steps.compare_rows(&sides)),
+        }
+    }
+
+    /// Gives the cluster the rows that only one of the `rebuilt` nodes had.
+    pub(super) fn merge_unique_data(&mut self, rebuilt: &[Node]) {
+        let is_member = |node: &Node| node.condition.is_member() && rebuilt.iter().all(|other| other.id != node.id);
+        let member = self.select(is_member).into_iter().next();
+        for node in rebuilt.iter().filter(|node| node.unique.is_some()) {
+            self.push_sequence(self.steps.merge(node, member.as_ref()));
         }
     }
 

@@ -76,6 +76,16 @@ impl<'a> Steps<'a> {
     }
 
     pub(crate) fn stop(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
+        let (shell, stop) = (self.shell(&node.id), self.stop_without_fallback(node, stage, reason));
+        if !node.condition.accepts_connections() || !shell.supports(Operation::Kill) {
+            return stop;
+        }
+        let text = "Kill the server. Its next start then needs a crash recovery.".to_owned();
+        let kill = Step { text, run: shell.commands(Operation::Kill), branches: Vec::new(), ..stop.clone() };
+        stop.or_else("If the server still runs, and has logged nothing for five minutes:", vec![kill, self.collect()])
+    }
+
+    fn stop_without_fallback(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
         let shell = self.shell(&node.id);
         let step = Step::new(stage, Action::Stop, format!("Stop the server{reason}.")).on_node(role_of(node), node);
         let step = Step { stops_member: node.condition.is_member(), ..step };
@@ -114,7 +124,7 @@ impl<'a> Steps<'a> {
     /// ignore SIGTERM (seen on 10.11 and 11.8). `systemctl stop` then blocks for 15 minutes and leaves it running.
     pub(crate) fn stop_starting(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
         let shell = self.shell(&node.id);
-        let stop = self.stop(node, stage, reason);
+        let stop = self.stop_without_fallback(node, stage, reason);
         let run = shell.commands(Operation::StopWithTimeout);
         if run.is_empty() {
             return stop;

@@ -142,7 +142,7 @@ impl Steps<'_> {
     }
 
     /// Returns the arguments with which `collect` selects the nodes of the plan by their names.
-    fn select_known_nodes(self) -> Option<Command> {
+    pub(super) fn select_known_nodes(self) -> Option<Command> {
         let platform = self.platform();
         if self.state.nodes.is_empty() {
             let namespace = platform.namespace.as_deref().unwrap_or("{namespace}");

@@ -9,6 +9,8 @@ use galera_rca_document::invocation::Inputs;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_plan::{Action, FixOutline, OutlineItem, Pause, WayOut};
 use galera_rca_rules::schema::Risk;
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 
 /// More of the steps that follow a pause are shown as a list.
 const MAX_STEPS_IN_PARAGRAPH: usize = 2;
@@ -56,6 +58,20 @@ impl FirstScreen<'_> {
         match &fix.pause {
             Some(pause) => self.add_outlook(pause),
             None => self.add_way_out(fix),
+        }
+        self.add_way_without_hosts(fix);
+    }
+
+    /// Says how to continue if the hosts that could not be reached are lost, unless a step has said that.
+    fn add_way_without_hosts(&mut self, fix: &FixOutline) {
+        let option =
+            |node: &NodeId| format!("--without {}", crate::summary::node_in_command(self.document, node.name()));
+        let options = Vec::from_iter(fix.unreached_hosts.iter().map(option)).join(" ");
+        let mut shown = fix.first_items().iter().chain(fix.pause.iter().flat_map(|pause| &pause.outlook));
+        if !options.is_empty() && !shown.any(|item| item.text.contains("--without")) {
+            let text =
+                format!("If {} stays down, get the runbook with `{options}`.", format_name_list(&fix.unreached_hosts));
+            self.layout.add_text("FIX", Fact, text);
         }
     }
 

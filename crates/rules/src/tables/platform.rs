@@ -308,10 +308,14 @@ pub enum Operation {
     StartOnCopy,
     /// Does the same for a copy that has the file of each outside table next to its `.isl` file.
     StartOnCopyWithOutsideTables,
-    /// Dumps that server into the new `{file}` with the options `{command}`, and stops it.
+    /// Dumps that server into the new `{file}` with the options `{command}`.
     DumpCopy,
-    /// Opens a client on that server, and stops the server when the client ends.
+    /// Opens a client on that server.
     QueryCopy,
+    /// Stops that server.
+    StopCopy,
+    /// Runs the statements in the local `{file}` on the node's server. For a host, `{command}` is its SSH login.
+    ApplyFile,
     /// Prints `complete` if the running server in `{directory}` has every table of the saved data directory `{copy}`, and
     /// otherwise the missing ones.
     CompareSavedTables,

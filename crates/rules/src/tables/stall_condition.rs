@@ -58,7 +58,7 @@ keyword_enum! {
     @case "snake_case"
     /// An attribute of a connection in the process list.
     pub enum ConnectionColumn {
-        /// `client`, `applier` or `system`.
+        /// `client`, `applier`, `system`, or `sampler` for the connection that has read the process list.
         Kind,
         User,
         Command,
@@ -84,6 +84,9 @@ keyword_enum! {
         /// The number of seconds between its last statement and the start of the longest-running write-set that a peer
         /// applies.
         Apart,
+        /// The number of seconds between its last statement and the last write-set that its node has applied, if more are
+        /// queued and no wait is as old.
+        FromPause,
         /// The number of waiting connections that belong to the same user.
         WaitingKin,
         /// If a transaction that blocks others on a peer can be the replicated part of this connection's transaction, the

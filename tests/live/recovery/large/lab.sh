@@ -41,9 +41,3 @@ check_disks() {
         [ "$(sql "$host" 'SELECT SUM(LENGTH(body)) FROM shop.document6')" = 180000000 ] || return
     done
 }
-
-# Applies the inserts that the printed command shows in the saved binary logs, as a person would after reviewing them.
-apply_logged_rows() {
-    as_admin "$1" "${2% | less}" | sed -n 's/^### *@1=\([0-9]\{19\}\).*/INSERT IGNORE INTO shop.orders VALUES (\1, 1);/p' >$lab/merge.sql
-    sql "$1" "$(cat $lab/merge.sql)"
-}

@@ -8,9 +8,10 @@ use galera_rca_node::catalog::{Catalog, Fact};
 
 use super::Disclosure;
 use super::collection::Changes;
-use super::observation::{Blame, Gap, Node, ObjectFacts, Observation, Reading, describe_values, label_versions};
+use super::observation::{Blame, Gap, Node, Observation, Reading, describe_values, label_versions};
 use super::observation::{object_names, objects};
 use super::sql::{argument, client_command, identifier, is_plain, qualified};
+use galera_rca_rows::table::{ObjectFacts, is_generated};
 use galera_rca_text::quote::single_quote;
 
 /// The kinds of facts that define a schema, table, view or sequence.
@@ -26,6 +27,9 @@ const DIGEST_KINDS: [&str; 7] = ["view", "partition", "procedure", "trigger", "e
 
 /// The kinds of facts whose parts contain names that must be redacted.
 const NAMED_KINDS: [&str; 8] = ["column", "srid", "index", "foreign key", "check", "partition", "trigger", "grant"];
+
+/// The kind of the facts with the `STARTS`, `ENDS` and `AT` of an event.
+const EVENT_TIME: &str = "event time";
 
 /// The engines other than InnoDB that store their rows on the node.
 const LOCAL_ENGINES: [&str; 6] = ["MyISAM", "Aria", "MEMORY", "ARCHIVE", "CSV", "ROCKSDB"];
@@ -51,8 +55,7 @@ pub(super) type Definition<'a> = BTreeMap<(&'a str, &'a str), String>;
 pub(super) fn definition<'a>(facts: &ObjectFacts<'a>) -> Definition<'a> {
     let mut definition = Definition::new();
     for fact in facts {
-        // MariaDB 10.6 renamed the character set utf8.
-        definition.insert((&fact.kind, &fact.part), fact.value.replace("utf8mb3", "utf8"));
+        definition.insert((&fact.kind, &fact.part), fact.comparable_value());
     }
     let columns: Vec<&str> = facts.iter().filter(|fact| fact.kind == "column").map(|fact| &*fact.part).collect();
     if !columns.is_empty() {
@@ -98,7 +101,7 @@ pub(super) fn describe_difference(
 
         let part_name = format!("{kind} {part}");
         let subject = format!("{} of {object}", part_name.trim_matches(['~', ' ']));
-        let labels = label_versions(&values);
+        let labels = summarize_versions(kind, &values).unwrap_or_else(|| label_versions(&values));
         if observation.detail.is_empty() {
             observation.detail = format!("{subject}: {}", describe_values(nodes, &labels));
         }
@@ -114,6 +117,34 @@ pub(super) fn describe_difference(
         }
     }
     Observation { object, varies_with_release: true, ..observation }
+}
+
+/// Returns for each of the `values` of a part the words in which it differs, or `None` unless those tell all versions apart.
+/// Only keywords, types and times are used, because a default or an expression can contain names and data.
+fn summarize_versions(kind: &str, values: &[Option<&String>]) -> Option<Vec<String>> {
+    let public_words = |value: &str| -> Vec<String> {
+        let words = value.split(' ').map(str::to_owned);
+        match kind {
+            "table" => words
+                .filter(|word| ["ENGINE=", "COLLATE=", "row_format="].iter().any(|name| word.starts_with(name)))
+                .collect(),
+            "column" if !is_generated(value) => {
+                words.take(1).filter(|column_type| !column_type.contains('\'')).collect()
+            }
+            "schema" | EVENT_TIME => vec![value.to_owned()],
+            _ => Vec::new(),
+        }
+    };
+    let words: Vec<Vec<String>> =
+        values.iter().map(|value| value.map(|value| public_words(value))).collect::<Option<_>>()?;
+
+    let mut labels = Vec::new();
+    for own in &words {
+        let differing = own.iter().filter(|word| !words.iter().all(|other| other.contains(word)));
+        labels.push(Vec::from_iter(differing.map(String::as_str)).join(" "));
+    }
+    let are_distinct = BTreeSet::from_iter(&labels).len() == BTreeSet::from_iter(values).len();
+    (are_distinct && !labels.contains(&String::new())).then_some(labels)
 }
 
 /// Compares the definitions of schemas, tables, views and sequences.
@@ -290,8 +321,10 @@ pub(super) fn compare_programs(reading: &mut Reading<'_>) {
         [("routines", "procedure", &[]), ("triggers", "trigger", &["TRIGGER"]), ("events", "event", &[])];
     for (topic, kind, privileges) in topics {
         let nodes = reading.nodes_for(topic, &[topic], privileges);
-        for ((schema, name), facts) in objects(&nodes, &[kind]) {
-            let versions: Vec<Definition<'_>> = facts.iter().map(definition).collect();
+        let kinds = if kind == "event" { &[kind, EVENT_TIME][..] } else { &[kind][..] };
+        for ((schema, name), facts) in objects(&nodes, kinds) {
+            let mut versions: Vec<Definition<'_>> = facts.iter().map(definition).collect();
+            keep_chosen_times(&mut versions);
             let Some((blame, source)) = reading.vote(&nodes, &versions, |version| !version.is_empty()) else {
                 continue;
             };
@@ -299,6 +332,29 @@ pub(super) fn compare_programs(reading: &mut Reading<'_>) {
             let mut observation = describe_difference(reading, &nodes, &facts, &versions, format!("{schema}.{name}"));
             observation.names.extend(object_names(schema, name));
             reading.observations.push(Observation { rule: "compare-programs-differ", blame, command, ..observation });
+        }
+    }
+}
+
+/// Reduces the times of an event to those that differ by a user's choice. Each fact has the time, and the seconds since
+/// the creation and since the last change of the event. A node computes a default or a relative time from its own clock, and
+/// then has the same distance from one of those.
+fn keep_chosen_times(versions: &mut [Definition<'_>]) {
+    for part in ["STARTS", "ENDS", "AT"] {
+        let key = (EVENT_TIME, part);
+        let times = Vec::from_iter(versions.iter_mut().map(|version| version.remove(&key)));
+        let cells = Vec::from_iter(times.iter().flatten().map(|value| Vec::from_iter(value.split(','))));
+
+        let has_same_distance = |index: usize| {
+            let seconds: Option<Vec<i64>> = cells.iter().map(|own| own.get(index)?.parse().ok()).collect();
+            seconds.is_some_and(|seconds| seconds.iter().all(|own| own.abs_diff(seconds[0]) <= 1))
+        };
+        // A catalog of an earlier release has no times.
+        if cells.len() < versions.len() || has_same_distance(1) || has_same_distance(2) {
+            continue;
+        }
+        for (version, own) in versions.iter_mut().zip(&cells) {
+            version.insert(key, own[0].to_owned());
         }
     }
 }
@@ -399,7 +455,7 @@ fn replicates_engine(catalog: &Catalog, engine: &str) -> bool {
 
 /// Returns whether a table has a trigger, or the triggers could not be read.
 fn may_have_triggers(catalog: &Catalog, schema: &str, name: &str) -> bool {
-    super::observation::check_access(catalog, &["triggers"], &["TRIGGER"]).is_err()
+    catalog.check_access(&["triggers"], &["TRIGGER"]).is_err()
         || catalog.of_kind("trigger").any(|fact| fact.schema == schema && fact.part == name)
 }
 
@@ -429,11 +485,6 @@ fn convert_to_innodb(catalog: &Catalog, schema: &str, name: &str) -> Option<Stri
          INSERT INTO {new} ({columns}) SELECT {columns} FROM {table}; \
          RENAME TABLE {table} TO {old}, {new} TO {table}; DROP TABLE {old}"
     )))
-}
-
-/// Returns whether the value of a `column` fact describes a generated column.
-fn is_generated(column: &str) -> bool {
-    column.starts_with("VIRTUAL ") || column.starts_with("STORED ")
 }
 
 /// Finds the sequences whose increment is not 0.

@@ -16,7 +16,7 @@ use galera_rca_plan::host::Host;
 use galera_rca_plan::layout::DataLayout;
 use galera_rca_plan::state::Node as PlannedNode;
 use galera_rca_rules::command::platform::Platform;
-use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity, StepTarget};
+use galera_rca_rules::schema::{CaptureType, RemedyKind, Risk, Role, RunOn, Severity, StepTarget};
 use galera_rca_rules::tables::{CompareRule, compare_rules};
 use galera_rca_rules::tag::Tag;
 
@@ -284,6 +284,11 @@ impl<'a> ObservationGroup<'a> {
             .then_some(DataStatement { scope: DataScope::LocalChanges, ..statement })
     }
 
+    /// Returns whether the nodes differ, and neither a majority nor the user has chosen a version.
+    fn needs_choice(&self) -> bool {
+        self.blame.nodes.is_empty() && !self.blame.others.is_empty()
+    }
+
     fn decision(&self) -> &'static str {
         match (self.options.keep.is_some(), self.blame.nodes.is_empty()) {
             (true, _) => "The node specified with --keep is treated as authoritative.",
@@ -312,7 +317,11 @@ impl FindingText for ObservationGroup<'_> {
         let mut text = template.fill(observed, self);
         text.origin = self.data_statement().map(|data| InconsistencyOrigin { data: Some(data), events: Vec::new() });
 
-        if let Some(fix) = text.remedy.iter_mut().find(|step| step.kind == RemedyKind::Fix) {
+        if self.needs_choice() {
+            let step = "No version of {objects} has a majority. Decide which one is right, and add --keep NODE to \
+                        `galera-rca runbook` or `galera-rca compare`.";
+            text.remedy = vec![RemedyStep::new(RemedyKind::Fix, Risk::None, self.render_text(step))];
+        } else if let Some(fix) = text.remedy.iter_mut().find(|step| step.kind == RemedyKind::Fix) {
             let commands = self.commands(fix);
             // The names in the commands have been checked for invisible characters.
             fix.paste = commands.join("\n");

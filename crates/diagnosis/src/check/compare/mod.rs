@@ -15,16 +15,15 @@ mod observation;
 mod replication;
 pub(crate) mod rows;
 pub(crate) mod sql;
-pub mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use collection::Collection;
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::Catalog;
-use galera_rca_node::table_rows::RowSource;
+use galera_rca_rows::RowSource;
+use galera_rca_rows::table::TableSelector;
 use observation::{Gap, Node, Observation, Reading};
-use table::TableSelector;
 
 use galera_rca_readiness::NodeConfig;
 use galera_rca_text::node_id::NodeId;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::{Catalog, Fact};
+use galera_rca_rows::table::ObjectFacts;
 use galera_rca_text::node_id::NodeId;
 
 use super::collection::Changes;
@@ -132,7 +133,7 @@ impl<'a> Reading<'a> {
     pub(super) fn nodes_for(&mut self, topic: &'static str, sections: &[&str], privileges: &[&str]) -> Vec<Node<'a>> {
         let mut usable = Vec::new();
         for node in &self.nodes {
-            match check_access(node.catalog, sections, privileges) {
+            match node.catalog.check_access(sections, privileges) {
                 Ok(()) => usable.push(node.clone()),
                 Err(reason) => self.gaps.push(Gap::new(format!("{topic} on {}", node.name), reason)),
             }
@@ -181,20 +182,6 @@ impl<'a> Reading<'a> {
         Some((blame, source))
     }
 }
-
-/// Checks that the sections were read, by a user with the given global privileges.
-pub(super) fn check_access(catalog: &Catalog, sections: &[&str], privileges: &[&str]) -> Result<(), String> {
-    for privilege in privileges {
-        catalog.check_section("privileges")?;
-        if !catalog.of_kind("privilege").any(|fact| fact.name == *privilege || fact.name == "ALL PRIVILEGES") {
-            return Err(format!("the database user needs the {privilege} privilege on *.*"));
-        }
-    }
-    Ok(sections.iter().try_for_each(|section| catalog.check_section(section))?)
-}
-
-/// The facts of one object on one node, in the order of the catalog. Empty if the node does not have the object.
-pub(super) type ObjectFacts<'a> = Vec<&'a Fact>;
 
 /// Groups the facts of the given kinds by schema and name. Each object has one entry for each of `nodes`.
 pub(super) fn objects<'a>(nodes: &[Node<'a>], kinds: &[&str]) -> BTreeMap<(&'a str, &'a str), Vec<ObjectFacts<'a>>> {

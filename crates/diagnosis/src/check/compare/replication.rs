@@ -9,9 +9,7 @@ use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_rules::tables::SettingEffect;
 
 use super::collection::Changes;
-use super::observation::{
-    Blame, Citation, Gap, Node, Observation, Reading, check_access, describe_values, object_names, objects,
-};
+use super::observation::{Blame, Citation, Gap, Node, Observation, Reading, describe_values, object_names, objects};
 use super::sql::{client_command, identifier, qualified};
 use crate::check::setting_differences::{self, NodeSettings};
 use galera_rca_readiness::CitedFileLine;
@@ -104,7 +102,7 @@ pub(super) fn compare_settings(reading: &mut Reading<'_>) {
 /// Checks that each event runs on exactly one node. Only `is_whole_cluster` can prove that an event runs on none.
 pub(super) fn check_events(reading: &mut Reading<'_>, is_whole_cluster: bool) {
     let nodes: Vec<Node<'_>> =
-        reading.nodes.iter().filter(|node| check_access(node.catalog, &["events"], &[]).is_ok()).cloned().collect();
+        reading.nodes.iter().filter(|node| node.catalog.check_access(&["events"], &[]).is_ok()).cloned().collect();
     let check = EventCheck {
         nodes: &nodes,
         scheduler: nodes.iter().find(|node| node.catalog.is_on("event_scheduler")),

@@ -11,22 +11,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use galera_rca_log::parse::sensitive::NameKind;
-use galera_rca_node::table_rows::{Column, Key, KeyRange, RowDigest, RowError, RowSource, Table};
+use galera_rca_rows::scan::{FIRST_CHUNK_ROWS, RangeScan, RangeVisitor, resize_factor};
+use galera_rca_rows::table::{TableSelector, describe_key, describe_table, is_known_to_be_empty};
+use galera_rca_rows::{Column, Key, KeyRange, RowDigest, RowError, RowSource, Table};
 
 use super::Disclosure;
-use super::observation::{
-    Gap, Node, ObjectFacts, Observation, Reading, check_access, describe_values, label_versions, object_names, objects,
-};
-use super::table::{TableSelector, describe_key, describe_table};
+use super::observation::{Gap, Node, Observation, Reading, describe_values, label_versions, object_names, objects};
+use galera_rca_rows::table::ObjectFacts;
 
 /// The reason for everything that was left when the user interrupted the comparison.
 pub(super) const INTERRUPTED: &str = "the comparison was interrupted";
 
 /// A range with at most this many rows is compared row by row.
 const LEAF_ROWS: u64 = 1_000;
-
-/// The rows of a table's first checksum query. A table with no more rows is small.
-const FIRST_CHUNK_ROWS: u64 = 4 * LEAF_ROWS;
 
 /// The least and the most small tables in one query, which holds metadata locks on all of them.
 const BATCH_TABLES: (usize, usize) = (10, 50);
@@ -36,9 +33,6 @@ const MAX_QUERY_KEYS: usize = 500;
 
 /// Limits the rows of one checksum query.
 const MAX_CHUNK_ROWS: u64 = 250_000;
-
-/// The duration that a checksum query should have. It bounds how long a snapshot stays open.
-const TARGET_QUERY_TIME: Duration = Duration::from_millis(400);
 
 /// The number of consecutive readings that confirm a difference. Two are enough unless a row changes back and forth.
 const CONFIRMING_READINGS: u32 = 8;
@@ -119,13 +113,6 @@ fn is_base_table(facts: &[ObjectFacts<'_>]) -> bool {
     definitions.any(|fact| !fact.value.starts_with("VIEW") && !fact.value.starts_with("SEQUENCE"))
 }
 
-/// Returns whether the facts of a table on one node prove that it has no rows.
-fn is_known_to_be_empty(facts: &ObjectFacts<'_>) -> bool {
-    let Some(size) = facts.iter().find(|fact| fact.kind == "size") else { return false };
-    // These engines report exact row counts, so an empty table needs no reading.
-    size.value == "0" && ["MyISAM", "Aria", "MEMORY"].contains(&size.part.as_str())
-}
-
 /// Returns the number of rows that the first node reports for a table.
 fn estimated_rows(facts: &[ObjectFacts<'_>]) -> Option<u64> {
     facts.first()?.iter().find(|fact| fact.kind == "size")?.value.parse().ok()
@@ -169,7 +156,7 @@ fn compare_table(
         different: Vec::new(),
         unstable: Vec::new(),
     };
-    let result = scan.compare_range(KeyRange::default(), servers[0], FIRST_CHUNK_ROWS, MAX_CHUNK_ROWS);
+    let result = RangeScan { servers, table, leaf_rows: LEAF_ROWS, max_rows: MAX_CHUNK_ROWS }.run(&mut scan);
     let result = result.and(scan.confirm_suspects());
     let TableScan { different, unstable, .. } = scan;
 
@@ -239,21 +226,16 @@ fn without_equal_small_tables<'t>(
     tables.iter().map(|(table, _)| table).filter(|table| !equal.contains(&(&table.schema, &table.name))).collect()
 }
 
-/// Returns by how much to resize a query that took `elapsed`, so that the next one takes about [`TARGET_QUERY_TIME`].
-fn resize_factor(elapsed: Duration) -> f64 {
-    (TARGET_QUERY_TIME.as_secs_f64() / elapsed.as_secs_f64()).clamp(0.125, 4.0)
-}
-
 /// Returns the nodes whose rows can be compared, or none if there are fewer than two. Records a gap for the others.
 fn readable_nodes<'a>(reading: &mut Reading<'a>) -> Vec<Node<'a>> {
     let mut nodes = Vec::new();
     for node in &reading.nodes {
         let access = if node.catalog.is_wsrep_on() {
-            check_access(node.catalog, &["tables", "columns", "indexes"], &[])
+            node.catalog.check_access(&["tables", "columns", "indexes"], &[])
         } else {
             Err("a query cannot wait for pending write-sets while wsrep_on is OFF".to_owned())
         };
-        match access.and_then(|()| check_access(node.catalog, &[], &["SELECT"])) {
+        match access.and_then(|()| node.catalog.check_access(&[], &["SELECT"])) {
             Ok(()) => nodes.push(node.clone()),
             Err(reason) => reading.gaps.push(Gap::new(format!("rows on {}", node.name), reason)),
         }
@@ -311,79 +293,33 @@ struct TableScan<'s> {
     unstable: Vec<Key>,
 }
 
-impl TableScan<'_> {
-    /// Compares a range in chunks whose boundaries come from the server `reference`. The chunks start with `chunk_rows`
-    /// rows, and are resized up to `max_rows` to take about [`TARGET_QUERY_TIME`].
-    fn compare_range(
-        &mut self,
-        mut remaining: KeyRange,
-        reference: usize,
-        mut chunk_rows: u64,
-        max_rows: u64,
-    ) -> Result<(), RowError> {
-        loop {
-            // An interruption loses the suspects, so they do not wait for more than one chunk of the whole table.
-            if max_rows == MAX_CHUNK_ROWS || self.different.len() + self.suspects.len() >= MAX_DIFFERENT_ROWS {
-                self.confirm_suspects()?;
-            }
-            if self.different.len() >= MAX_DIFFERENT_ROWS {
-                return Err(RowError::Failed(format!(
-                    "the comparison stops after {MAX_DIFFERENT_ROWS} differing rows"
-                )));
-            }
-
-            let boundary = match self.source.boundary(reference, self.table, &remaining, chunk_rows) {
-                Err(RowError::Timeout(_)) if chunk_rows > LEAF_ROWS / 8 => {
-                    chunk_rows /= 8;
-                    continue;
-                }
-                result => result?,
-            };
-            if boundary.is_some() && boundary == remaining.after {
-                return Err(RowError::Failed("the primary key cannot be split into ranges".to_owned()));
-            }
-
-            let chunk =
-                KeyRange { after: remaining.after.clone(), up_to: boundary.clone().or(remaining.up_to.clone()) };
-            let elapsed = self.compare_chunk(&chunk, reference, chunk_rows)?;
-            if chunk.up_to == remaining.up_to {
-                return Ok(());
-            }
-
-            remaining.after = boundary;
-            let resized = (chunk_rows as f64 * resize_factor(elapsed)) as u64;
-            chunk_rows = resized.clamp(max_rows.min(LEAF_ROWS / 8), max_rows);
-        }
+impl RangeVisitor for TableScan<'_> {
+    fn source(&mut self) -> &mut dyn RowSource {
+        &mut *self.source
     }
 
-    /// Compares a range that has at most `chunk_rows` rows on the server `reference`, and returns how long its checksums
-    /// took.
-    fn compare_chunk(&mut self, chunk: &KeyRange, reference: usize, chunk_rows: u64) -> Result<Duration, RowError> {
-        let (checksums, elapsed) = match self.source.checksums(self.servers, self.table, chunk) {
-            // The slow server may have many more rows in this range, so the smaller chunks follow its keys.
-            Err(RowError::Timeout(server)) if chunk_rows > LEAF_ROWS / 8 => {
-                self.compare_range(chunk.clone(), server, chunk_rows / 8, chunk_rows / 2)?;
-                return Ok(Duration::MAX);
-            }
-            result => result?,
-        };
-
-        let sizes = checksums.iter().map(|checksum| checksum.rows).zip(self.servers.iter().copied());
-        let (rows, largest) = sizes.max().unwrap_or((0, reference));
-        if checksums.iter().any(|checksum| *checksum != checksums[0]) {
-            if rows > 2 * LEAF_ROWS {
-                let smaller = (rows / 8).clamp(LEAF_ROWS, MAX_CHUNK_ROWS);
-                self.compare_range(chunk.clone(), largest, smaller, smaller)?;
-                return Ok(elapsed);
-            }
-            self.find_suspects(chunk)?;
+    fn before_chunk(&mut self, is_outermost: bool) -> Result<(), RowError> {
+        // An interruption loses the suspects, so they do not wait for more than one chunk of the whole table.
+        if is_outermost || self.different.len() + self.suspects.len() >= MAX_DIFFERENT_ROWS {
+            self.confirm_suspects()?;
         }
+        if self.different.len() >= MAX_DIFFERENT_ROWS {
+            return Err(RowError::Failed(format!("the comparison stops after {MAX_DIFFERENT_ROWS} differing rows")));
+        }
+        Ok(())
+    }
 
+    fn visit(&mut self, range: &KeyRange, rows: u64, differs: bool) -> Result<(), RowError> {
+        if differs {
+            self.find_suspects(range)?;
+        }
         self.totals.rows += rows;
         self.source.report_progress(self.totals.rows, self.totals.estimated_rows.max(self.totals.rows));
-        Ok(elapsed)
+        Ok(())
     }
+}
 
+impl TableScan<'_> {
     /// Reads a small range once, and adds the rows that differ to the suspects.
     fn find_suspects(&mut self, range: &KeyRange) -> Result<(), RowError> {
         let digests = self.source.digests(self.servers, self.table, range)?;

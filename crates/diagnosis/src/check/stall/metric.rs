@@ -123,6 +123,7 @@ fn connection_metric(
 
     Vec::from_iter(match kind {
         ConnectionColumn::Kind if process.is_applier() => text_value("applier"),
+        ConnectionColumn::Kind if process.is_sampler() => text_value("sampler"),
         ConnectionColumn::Kind => text_value(if process.is_system() { "system" } else { "client" }),
         ConnectionColumn::User => text_value(&process.user),
         ConnectionColumn::Command => text_value(&process.command),
@@ -144,6 +145,7 @@ fn connection_metric(
             let applied = node.peers(all_nodes).filter_map(|peer| peer.longest_apply_secs).max_by(f64::total_cmp);
             applied.map(|age| number((process.time - age).abs()))
         }
+        ConnectionColumn::FromPause => node.pause_secs().map(|pause| number((process.time - pause).abs())),
         ConnectionColumn::UnstreamedRows => {
             of_transaction(transaction.and_then(|transaction| unstreamed_rows(transaction, node, all_nodes)))
         }

@@ -131,6 +131,15 @@ impl NodeSample {
         }
     }
 
+    /// Returns for how many seconds the appliers have been idle although write-sets are queued. Returns `None` if a client has
+    /// waited about as long, which dates the lock more exactly.
+    pub(crate) fn pause_secs(&self) -> Option<f64> {
+        let appliers = self.connections.iter().filter(|connection| connection.process.is_applier());
+        let idle = appliers.map(|applier| applier.process.time).min_by(f64::total_cmp)?;
+        let is_queued = self.number("wsrep_local_recv_queue") > Some(0.0);
+        (is_queued && idle > self.longest_wait_secs.unwrap_or_default() + 2.0).then_some(idle)
+    }
+
     /// Returns the longest time, in seconds, that a connection has waited for one of `kinds`.
     pub fn longest_wait_for(&self, kinds: &[WaitKind]) -> Option<f64> {
         let waiting = self.connections.iter().filter(|connection| kinds.contains(&connection.waits_for()));

@@ -11,6 +11,7 @@ use galera_rca_model::identity::id::host_of;
 use galera_rca_node::configuration::address::parse_cluster_address;
 use galera_rca_node::layout::is_safe_host_name;
 
+use super::ssh::SshServer;
 use crate::probe::client;
 use crate::probe::container::{ContainerShell, client_argv};
 use crate::probe::local_node::{LocalNode, is_local_host};
@@ -34,6 +35,7 @@ pub enum ServerAddress {
     Tcp(String, Option<u16>),
     /// The server in a container or pod, which is queried with the client in that container.
     Container(ContainerShell),
+    Ssh(SshServer),
 }
 
 /// Settings for connecting to the servers.
@@ -63,6 +65,60 @@ impl ServerAddress {
         is_safe_host_name(host).then(|| Self::Tcp(host.to_owned(), port.filter(|port| *port != 0)))
     }
 
+    /// Returns the address of a member that this server lists as `address`. It is reached in the same way, and has the same
+    /// `port` unless it names another.
+    pub(super) fn of_peer(&self, address: &str, port: Option<u16>) -> Option<Self> {
+        let Self::Tcp(host, own_port) = Self::parse_tcp(address)? else { return None };
+        match self {
+            Self::Ssh(server) => server.on_host(&host).map(Self::Ssh),
+            _ => Some(Self::Tcp(host, own_port.or(port))),
+        }
+    }
+
+    pub(super) fn host(&self) -> Option<&str> {
+        match self {
+            Self::Tcp(host, _) => Some(host),
+            Self::Ssh(server) => Some(&server.target.host),
+            _ => None,
+        }
+    }
+
+    /// Returns the command line with which a person runs a client `program`, such as `mariadb-dump`, on this server.
+    pub fn typed_command(&self, program: &str, arguments: &[&str]) -> String {
+        let target = match self {
+            Self::Tcp(host, port) => tcp_options(host, *port),
+            _ => Vec::from_iter(self.socket_option()),
+        };
+        let with_start = |start: &[&str]| {
+            let words = start.iter().copied().chain(target.iter().map(String::as_str)).chain(arguments.iter().copied());
+            Vec::from_iter(words.map(str::to_owned))
+        };
+        let words = match self {
+            Self::Tcp(..) => with_start(&[program]),
+            Self::Container(shell) if shell.socket.is_none() => with_start(&[program, "-uroot", "-p"]),
+            Self::Container(_) => with_start(&[program]),
+            _ => with_start(&["sudo", program]),
+        };
+        let borrowed = Vec::from_iter(words.iter().map(String::as_str));
+        let argv = match self {
+            Self::Container(shell) => shell.argv(&borrowed),
+            Self::Ssh(server) => server.typed_command(&borrowed),
+            _ => words.clone(),
+        };
+        CommandSpec { stages: vec![argv], user: None }.to_shell_string()
+    }
+
+    /// Returns the option for the socket, if the address names one.
+    fn socket_option(&self) -> Option<String> {
+        match self {
+            Self::Socket(path) => Some(format!("--socket={}", path.display())),
+            Self::Container(ContainerShell { socket, .. }) | Self::Ssh(SshServer { socket, .. }) => {
+                socket.as_ref().map(|socket| format!("--socket={socket}"))
+            }
+            Self::ClientDefault | Self::Tcp(..) => None,
+        }
+    }
+
     /// Returns whether this is a TCP address whose host is the `wsrep_node_address` of `node`.
     fn is_node_address_of(&self, node: &LocalNode) -> bool {
         let node_address = node.setting("wsrep_node_address");
@@ -73,7 +129,7 @@ impl ServerAddress {
         let setting = |name| node.setting(name);
         match self {
             Self::ClientDefault => true,
-            Self::Container(_) => false,
+            Self::Container(_) | Self::Ssh(_) => false,
             Self::Socket(path) => node.socket().is_some_and(|socket| is_same_socket(&socket, path)),
             Self::Tcp(host, port) => {
                 let node_port = setting("port").and_then(|port| port.parse().ok()).unwrap_or(DEFAULT_PORT);
@@ -92,6 +148,7 @@ impl fmt::Display for ServerAddress {
         match self {
             Self::ClientDefault => write!(out, "localhost"),
             Self::Container(shell) => write!(out, "{}", shell.name),
+            Self::Ssh(server) => write!(out, "{server}"),
             Self::Socket(path) => write!(out, "{}", path.display()),
             Self::Tcp(host, None | Some(DEFAULT_PORT)) => write!(out, "{host}"),
             Self::Tcp(host, Some(port)) if host.contains(':') => write!(out, "[{host}]:{port}"),
@@ -140,8 +197,16 @@ impl ConnectOptions {
             }
             attempts.push(self.client_command(target_options, is_trusted, None));
         }
+        let remote_socket = Vec::from_iter(
+            address.socket_option().into_iter().flat_map(|socket| [socket, "--protocol=socket".to_owned()]),
+        );
         let target_options = match address {
-            ServerAddress::Container(shell) => return vec![self.container_command(shell, &[])],
+            ServerAddress::Container(shell) => return vec![self.container_command(shell, &remote_socket)],
+            ServerAddress::Ssh(server) => {
+                let commands =
+                    server.client_commands(&Vec::from_iter(remote_socket.into_iter().chain(self.session_options())));
+                return commands.into_iter().map(|argv| CommandSpec { stages: vec![argv], user: None }).collect();
+            }
             ServerAddress::ClientDefault => Vec::new(),
             ServerAddress::Socket(path) => socket_options(Some(path)),
             ServerAddress::Tcp(host, port) => tcp_options(host, *port),
@@ -161,6 +226,7 @@ impl ConnectOptions {
             ServerAddress::Container(shell) => {
                 return Some(self.container_command(shell, &tcp_options("127.0.0.1", Some(port))));
             }
+            ServerAddress::Ssh(_) => return None,
             ServerAddress::Tcp(host, _) => host,
             _ => setting("bind_address").filter(|address| is_local_host(address)).unwrap_or("127.0.0.1"),
         };

@@ -10,7 +10,7 @@ use std::time::Duration;
 use galera_rca_node::catalog::{Catalog, format_row, split_row};
 use galera_rca_rules::command::dialect::Dialect;
 use galera_rca_rules::tables::{SettingClass, settings};
-use galera_rca_text::sql::qualified;
+use galera_rca_text::sql::{qualified, string_literal};
 
 use super::catalog_mysql as mysql;
 
@@ -26,11 +26,12 @@ const USER_SCHEMA: &str = "NOT RLIKE '^(information_schema|performance_schema|my
 /// The variable of a catalog that has the number of user tables and views.
 pub(crate) const TABLE_COUNT: &str = "table_count";
 
-/// The variables that identify a node, or show how it replicates and where it keeps its data.
+/// The variables that identify a node, or show how it replicates, where it keeps its data, and which writes it accepts.
 const NODE_VARIABLES: &str = "datadir event_scheduler hostname log_bin server_id version wsrep_cluster_address \
     wsrep_cluster_name wsrep_gtid_domain_id wsrep_gtid_mode wsrep_mode wsrep_node_address wsrep_node_name wsrep_on \
     wsrep_replicate_myisam aria_log_dir_path innodb_data_file_path innodb_data_home_dir innodb_log_group_home_dir \
-    innodb_page_size innodb_undo_directory innodb_undo_tablespaces log_bin_basename log_bin_index lower_case_table_names";
+    innodb_page_size innodb_undo_directory innodb_undo_tablespaces log_bin_basename log_bin_index lower_case_table_names \
+    read_only skip_networking max_allowed_packet wsrep_max_ws_rows wsrep_max_ws_size";
 
 /// The variables of the type VARCHAR that are not in the table of settings, and whose values are known to be no secrets.
 const PUBLIC_TEXT_VARIABLES: [&str; 2] = ["system_time_zone", "time_zone"];
@@ -238,10 +239,22 @@ fn program_queries() -> Queries {
     // Only the node that runs an event drops or disables it when it expires.
     let events = "mysql.event WHERE IFNULL(COALESCE(execute_at, ends) > UTC_TIMESTAMP(), TRUE)";
     let status = facts("event status", "db, name, definer, CONCAT(status, ' ', originator)", events);
+    let times = event_times("db, name", "modified", events);
     vec![
         ("routines", facts("procedure", routine, &format!("mysql.proc WHERE db {USER_SCHEMA}"))),
-        ("events", format!("{}; {status}", facts("event", event, events))),
+        ("events", format!("{}; {times}; {status}", facts("event", event, events))),
     ]
+}
+
+/// Returns the query for the times of the events in `source`, each with the seconds since the event was created and since it
+/// was last changed. `names` are the columns of its schema and name, and `modified` is that of its last change.
+pub(super) fn event_times(names: &str, modified: &str, source: &str) -> String {
+    let query = |(part, column): (&str, &str)| {
+        let since = |start: &str| format!("TIMESTAMPDIFF(SECOND, {start}, {column})");
+        let value = format!("CONCAT_WS(',', IFNULL({column}, 'none'), {}, {})", since("created"), since(modified));
+        facts("event time", &format!("{names}, '{part}', {value}"), source)
+    };
+    [("STARTS", "starts"), ("ENDS", "ends"), ("AT", "execute_at")].map(query).join(" UNION ALL ")
 }
 
 /// Counters and statistics, such as `AUTO_INCREMENT` and index cardinality, are not selected.
@@ -319,12 +332,6 @@ pub(crate) fn sequence_sections(catalog: &Catalog) -> Vec<String> {
         sections.push(section("sequence", &format!("{options}; {increment}")));
     }
     sections
-}
-
-/// Returns a string literal that needs no escaping.
-fn string_literal(text: &str) -> String {
-    let hex: String = text.bytes().map(|byte| format!("{byte:02X}")).collect();
-    format!("_utf8mb4 X'{hex}'")
 }
 
 /// Returns the first lines of a catalog.

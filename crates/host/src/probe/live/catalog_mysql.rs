@@ -2,7 +2,7 @@
 
 use galera_rca_rules::command::dialect::Dialect;
 
-use super::catalog::{Queries, facts, privilege_list, schema_facts};
+use super::catalog::{Queries, event_times, facts, privilege_list, schema_facts};
 
 /// The global privileges in `mysql.user` that `mysql.db` lacks, without the suffix `_priv`.
 const GLOBAL_PRIVILEGES: &str =
@@ -47,9 +47,14 @@ pub(super) fn programs() -> Queries {
     let event = "EVENT_NAME, '', SHA2(CONCAT_WS('|', EVENT_DEFINITION, DEFINER, INTERVAL_VALUE, INTERVAL_FIELD), 256)";
     // Only the node that runs an event drops or disables it when it expires.
     let is_current = " AND IFNULL(COALESCE(EXECUTE_AT, ENDS) > UTC_TIMESTAMP(), TRUE)";
+    let times = event_times(
+        "EVENT_SCHEMA, EVENT_NAME",
+        "LAST_ALTERED",
+        &format!("information_schema.EVENTS WHERE TRUE{is_current}"),
+    );
     vec![
         ("routines", schema_facts("procedure", "ROUTINES", "ROUTINE_SCHEMA", routine)),
-        ("events", schema_facts("event", "EVENTS", "EVENT_SCHEMA", event) + is_current),
+        ("events", schema_facts("event", "EVENTS", "EVENT_SCHEMA", event) + is_current + "; " + &times),
     ]
 }
 

@@ -10,7 +10,7 @@ mod catalog_mysql;
 mod host_metrics;
 pub(crate) mod queries;
 mod reader;
-mod row_queries;
+mod ssh;
 
 use std::thread;
 use std::time::Duration;
@@ -22,6 +22,7 @@ use galera_rca_node::status::{StatusInput, StatusSnapshot, own_address, parse_sn
 use galera_rca_rules::command::dialect::Dialect;
 use queries::{COUNTER_QUERIES, END_MARKER, LOGIN_STATEMENTS, build_script, lock_queries};
 pub use reader::{CatalogText, ClusterReader};
+pub use ssh::SshServer;
 
 use super::activation::{self, ActivationError};
 use super::client::is_access_denied;
@@ -140,17 +141,8 @@ impl LivePoller {
                 let is_new = |member: &&str| {
                     !self.servers.iter().any(|server| own_address(&server.snapshot).as_deref() == Some(member))
                 };
-                let with_port = |address| match address {
-                    ServerAddress::Tcp(host, None) => ServerAddress::Tcp(host, responding.port("port")),
-                    address => address,
-                };
-                responding
-                    .snapshot
-                    .incoming_addresses()
-                    .filter(is_new)
-                    .filter_map(ServerAddress::parse_tcp)
-                    .map(with_port)
-                    .collect()
+                let members = responding.snapshot.incoming_addresses().filter(is_new);
+                members.filter_map(|member| responding.address.of_peer(member, responding.port("port"))).collect()
             }
             (None, [only]) => self.options.configured_peers(&only.address),
             (None, _) => Vec::new(),
@@ -223,7 +215,7 @@ impl PolledServer {
         let tables = run_statements(&mut client, &lock_queries(self.dialect), options.timeout);
         self.client = tables.is_ok().then_some(client);
         self.tables = tables.unwrap_or_else(|error| error.to_string());
-        if is_new && !matches!(self.address, ServerAddress::Container(_)) {
+        if is_new && !matches!(self.address, ServerAddress::Container(_) | ServerAddress::Ssh(_)) {
             self.pid = host_metrics::find_server_pid(&self.snapshot);
         }
         counters.extend(self.pid.map(|pid| host_metrics::collect(pid, &self.snapshot, options.timeout)));

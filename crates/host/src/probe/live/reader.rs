@@ -8,14 +8,11 @@ use galera_rca_model::identity::id::host_of;
 use galera_rca_node::activity::NO_ANSWER;
 use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES, format_row, split_row};
 use galera_rca_node::configuration::address::parse_cluster_address;
-use galera_rca_node::table_rows::{Checksum, RowDigest, RowError, RowSource};
-use galera_rca_node::table_rows::{Column, Key, KeyRange, Table};
+use galera_rca_rows::{Checksum, Column, Key, KeyRange, QuerySource, RowDigest, RowError, RowSource, Table, queries};
 use galera_rca_rules::command::dialect::Dialect;
 
 use super::catalog;
-use super::{
-    ConnectOptions, LivePoller, MAX_NODES, PolledServer, ServerAddress, connect, is_disconnected, row_queries,
-};
+use super::{ConnectOptions, LivePoller, MAX_NODES, PolledServer, ServerAddress, connect, is_disconnected};
 use crate::probe::program::{InteractiveProcess, ProgramError};
 
 /// How much longer than a statement's time limit the client waits, so that the server reports the timeout itself.
@@ -105,19 +102,19 @@ impl LivePoller {
         if responding.snapshot.number("wsrep_cluster_size") >= Some(configured.len() as f64) {
             return;
         }
-        let port = responding.port("port");
+        let (port, first) = (responding.port("port"), responding.address.clone());
         for peer in &configured {
             let host = host_of(peer);
             let is_known = |server: &PolledServer| {
                 let names = ["wsrep_node_address", "wsrep_node_name", "hostname"];
                 names.iter().any(|name| server.snapshot.text(name).map(host_of) == Some(host))
-                    || matches!(&server.address, ServerAddress::Tcp(known, _) if known == host)
+                    || server.address.host() == Some(host)
             };
             if self.servers.len() < MAX_NODES
                 && !self.servers.iter().any(is_known)
-                && let Some(ServerAddress::Tcp(host, _)) = ServerAddress::parse_tcp(host)
+                && let Some(address) = first.of_peer(host, port)
             {
-                self.servers.push(PolledServer::new(ServerAddress::Tcp(host, port)));
+                self.servers.push(PolledServer::new(address));
             }
         }
     }
@@ -185,7 +182,7 @@ impl Connection {
         (text, parsed)
     }
 
-    /// Runs a query from [`row_queries`] and returns its rows. `index` identifies this server in errors.
+    /// Runs a query from [`queries`] and returns its rows. `index` identifies this server in errors.
     fn select(&mut self, index: usize, query: &str, options: &ConnectOptions) -> Result<Vec<Vec<String>>, RowError> {
         const ATTEMPTS: usize = 3;
         let statement = if self.is_member { catalog::after_sync(query, self.dialect) } else { query.to_owned() } + "; ";
@@ -273,15 +270,6 @@ impl ClusterReader<'_> {
         })
     }
 
-    /// Runs a query on the servers, and returns the rows of each.
-    fn select(&mut self, servers: &[usize], query: Option<String>) -> Result<Vec<Vec<Vec<String>>>, RowError> {
-        if self.is_interrupted.load(Ordering::Relaxed) {
-            return Err(RowError::Interrupted);
-        }
-        let query = query.ok_or_else(|| RowError::Failed("a name or key cannot be quoted safely".to_owned()))?;
-        self.on_servers(servers, |index, server, options| server.select(index, &query, options)).into_iter().collect()
-    }
-
     /// Runs a query for the keys and digests of rows.
     fn select_digests(
         &mut self,
@@ -291,7 +279,7 @@ impl ClusterReader<'_> {
     ) -> Result<Vec<Vec<RowDigest>>, RowError> {
         let split = |mut cells: Vec<String>| {
             if cells.len() != table.key.len() + table.columns.len() {
-                return Err(unexpected_response());
+                return Err(RowError::incomplete());
             }
             let digests = cells.split_off(table.key.len());
             Ok((cells, digests))
@@ -325,8 +313,14 @@ impl ClusterReader<'_> {
     }
 }
 
-fn unexpected_response() -> RowError {
-    RowError::Failed("the server's response is incomplete".to_owned())
+impl QuerySource for ClusterReader<'_> {
+    fn select(&mut self, servers: &[usize], query: Option<String>) -> Result<Vec<Vec<Vec<String>>>, RowError> {
+        if self.is_interrupted.load(Ordering::Relaxed) {
+            return Err(RowError::Interrupted);
+        }
+        let query = query.ok_or_else(|| RowError::Failed("a name or key cannot be quoted safely".to_owned()))?;
+        self.on_servers(servers, |index, server, options| server.select(index, &query, options)).into_iter().collect()
+    }
 }
 
 impl RowSource for ClusterReader<'_> {
@@ -337,7 +331,7 @@ impl RowSource for ClusterReader<'_> {
         range: &KeyRange,
         count: u64,
     ) -> Result<Option<Key>, RowError> {
-        Ok(self.select(&[server], row_queries::boundary(table, range, count))?.into_iter().flatten().next())
+        Ok(self.select(&[server], queries::boundary(table, range, count))?.into_iter().flatten().next())
     }
 
     fn checksums(
@@ -349,15 +343,15 @@ impl RowSource for ClusterReader<'_> {
         self.back_off(servers)?;
         let started = Instant::now();
         let mut checksums = Vec::new();
-        for rows in self.select(servers, row_queries::checksum(table, range))? {
-            let Some([count, hash]) = rows.first().map(Vec::as_slice) else { return Err(unexpected_response()) };
-            checksums.push(Checksum { rows: count.parse().map_err(|_| unexpected_response())?, hash: hash.clone() });
+        for rows in self.select(servers, queries::checksum(table, range))? {
+            let Some([count, hash]) = rows.first().map(Vec::as_slice) else { return Err(RowError::incomplete()) };
+            checksums.push(Checksum { rows: count.parse().map_err(|_| RowError::incomplete())?, hash: hash.clone() });
         }
         Ok((checksums, started.elapsed()))
     }
 
     fn digests(&mut self, servers: &[usize], table: &Table, range: &KeyRange) -> Result<Vec<Vec<RowDigest>>, RowError> {
-        self.select_digests(servers, table, row_queries::digests(table, range))
+        self.select_digests(servers, table, queries::digests(table, range))
     }
 
     fn digests_by_key(
@@ -366,7 +360,7 @@ impl RowSource for ClusterReader<'_> {
         table: &Table,
         keys: &[&Key],
     ) -> Result<Vec<Vec<RowDigest>>, RowError> {
-        self.select_digests(servers, table, row_queries::digests_by_key(table, keys))
+        self.select_digests(servers, table, queries::digests_by_key(table, keys))
     }
 
     fn table_checksums(
@@ -378,13 +372,13 @@ impl RowSource for ClusterReader<'_> {
         self.back_off(servers)?;
         let started = Instant::now();
         let mut checksums = Vec::new();
-        for rows in self.select(servers, row_queries::table_checksums(tables, limit))? {
+        for rows in self.select(servers, queries::table_checksums(tables, limit))? {
             let of_table = |index: usize| {
                 let row = rows.iter().find(|row| row.first() == Some(&index.to_string()))?;
                 let [_, count, hash] = row.as_slice() else { return None };
                 Some(Checksum { rows: count.parse().ok()?, hash: hash.clone() })
             };
-            checksums.push((0..tables.len()).map(of_table).collect::<Option<_>>().ok_or_else(unexpected_response)?);
+            checksums.push((0..tables.len()).map(of_table).collect::<Option<_>>().ok_or_else(RowError::incomplete)?);
         }
         Ok((checksums, started.elapsed()))
     }
@@ -396,7 +390,7 @@ impl RowSource for ClusterReader<'_> {
         key: &Key,
         columns: &[&Column],
     ) -> Result<Vec<Vec<String>>, RowError> {
-        let results = self.select(servers, row_queries::values(table, key, columns))?;
+        let results = self.select(servers, queries::values(table, key, columns))?;
         Ok(results.into_iter().map(|rows| rows.into_iter().next().unwrap_or_default()).collect())
     }
 

@@ -56,11 +56,15 @@ impl Saver<'_> {
         values.extend(paths([("file", &self.dump_file())]));
         let (arguments, _) = DumpScope { table: None, is_serving: false }.arguments();
 
-        let mut commands = self.start_on_copy(&self.copy_path("copy", "data"), "");
-        commands.extend(self.shell.commands_with(Operation::DumpCopy, &arguments, values));
+        let commands = |further_options: &str| {
+            let start = self.start_on_copy(&self.copy_path("copy", "data"), further_options);
+            let [dump, stop] = [Operation::DumpCopy, Operation::StopCopy]
+                .map(|operation| self.shell.commands_with(operation, &arguments, values.clone()));
+            [start, dump, stop].concat()
+        };
 
         let text = "Dump the copy. The commands start a temporary server on it, and stop that server again.".to_owned();
-        self.step(Isolate, Action::Dump, text).running(commands, Risk::Low)
+        Self::or_force_recovery(self.step(Isolate, Action::Dump, text).running(commands(""), Risk::Low), commands)
     }
 
     /// Returns the commands that start a temporary server on `copy`, which has all files in one directory.
@@ -128,7 +132,7 @@ impl Steps<'_> {
     pub(crate) fn dump_for_comparison(self, node: &Node) -> Vec<Step> {
         let consolation = "The next plan saves the data before it replaces any.";
         if node.condition.accepts_connections() {
-            let text = "Dump all databases, so that this node's data is saved and can be compared.".to_owned();
+            let text = "Dump all databases, so that this node's data is saved.".to_owned();
             let (check, dump) = self.dump_running(node, None, text, consolation);
             let outcome = format!("If the dump fails, delete its .part file. {DECIDE_WITHOUT_DUMP}");
             return vec![check, dump.or_else(outcome, vec![self.collect()])];

@@ -6,6 +6,7 @@
 mod clear;
 mod copy;
 mod dump;
+mod merge;
 mod read;
 
 use std::collections::BTreeSet;

@@ -6,52 +6,89 @@ use crate::script::Script;
 use crate::shell::paths;
 use crate::state::Node;
 use crate::steps::Steps;
-use crate::{Action, Command, Precondition, Step};
+use crate::{Action, Command, Step};
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::CommandValues;
 
 impl Saver<'_> {
-    /// Returns the commands that open a client on a copy of the save.
+    /// Returns the commands that open a client on a copy of the save, and stop its server when the client ends.
     pub(crate) fn read_saved_data(&self) -> Vec<Command> {
-        let (shell, copy) = (&self.shell, self.copy_path("saved", "read"));
+        let mut lines = Vec::new();
+        if let Some(check) = self.check_space_to_read() {
+            lines.extend([Command::complete("# Continue only if the next command prints 'enough'."), check]);
+        }
+        lines.extend(self.copy_to_reader());
+        lines.extend(self.start_reader(""));
+        lines.extend(self.query_reader());
+        lines.extend(self.shell.commands_with(
+            Operation::StopCopy,
+            "",
+            paths([("copy", &self.copy_path("saved", "read"))]),
+        ));
+        lines
+    }
+
+    /// Returns the command that prints `enough` if a copy of the save fits next to it. Only a host makes its copy there.
+    pub(super) fn check_space_to_read(&self) -> Option<Command> {
+        let values = paths([("save", &self.target.path("saved")), ("target_directory", &self.target.directory)]);
+        self.shell.commands_with(Operation::CheckSpace, "{save}", values).pop().filter(|_| self.shell.is_host())
+    }
+
+    /// Returns the command that copies the save to where a server can read it.
+    pub(super) fn copy_to_reader(&self) -> Option<Command> {
+        let copy = self.copy_path("saved", "read");
         let mut parts = vec![self.copy_path("saved", "data")];
-        let encrypted_logs = self.encrypted_binary_logs().filter(|_| shell.supports(Operation::IndexBinaryLogs));
-        let is_needed = |set: &FileSet| set.kind.belongs_to_engine() || Some(set) == encrypted_logs;
+        let is_needed = |set: &FileSet| set.kind.belongs_to_engine() || Some(set) == self.logs_for_reader();
         parts.extend(self.separate_files().into_iter().filter(|(set, _)| is_needed(set)).map(|(_, part)| part));
         parts.extend(self.handles_outside_tables().then(|| self.copy_path("saved", TABLES_PART)));
 
-        let mut lines = Vec::new();
-        if shell.is_host() {
-            let values = paths([("save", &self.target.path("saved")), ("target_directory", &self.target.directory)]);
-            lines.push(Command::complete("# Continue only if the next command prints 'enough'."));
-            lines.extend(shell.commands_with(Operation::CheckSpace, "{save}", values));
-        }
-
-        let mut copying = Script::new(shell);
+        let mut copying = Script::new(&self.shell);
         copying.run(Operation::CreateReader, paths([("copy", &copy)]));
         for part in parts {
             copying.run(Operation::CopyToReader, paths([("part", &part), ("copy", &copy)]));
         }
-        lines.extend(copying.command());
+        copying.command()
+    }
 
-        if let Some(logs) = encrypted_logs {
-            let values = binary_log_values(logs, "copy", &copy);
-            lines.extend(shell.commands_with(Operation::IndexBinaryLogs, "", values.clone()));
-            lines.extend(self.start_on_copy(&copy, " --log-bin=copy-bin --log-bin-index=copy.index"));
+    /// Returns the commands that start a server on the copy of the save. `further_options` is empty or begins with a space.
+    pub(super) fn start_reader(&self, further_options: &str) -> Vec<Command> {
+        let copy = self.copy_path("saved", "read");
+        let Some(logs) = self.logs_for_reader() else { return self.start_on_copy(&copy, further_options) };
+        let index = self.shell.commands_with(Operation::IndexBinaryLogs, "", binary_log_values(logs, "copy", &copy));
+        [index, self.start_on_copy(&copy, &format!(" --log-bin=copy-bin --log-bin-index=copy.index{further_options}"))]
+            .concat()
+    }
 
+    /// Returns the commands that show the binary logs that the server on the copy decrypts, and that open a client on it.
+    fn query_reader(&self) -> Vec<Command> {
+        let (shell, copy) = (&self.shell, self.copy_path("saved", "read"));
+        let mut lines = Vec::new();
+        if let Some(logs) = self.logs_for_reader() {
             lines.push(Command::complete(
                 "# This shows the changes in the saved binary logs, which only a server can decrypt.",
             ));
+            let values = binary_log_values(logs, "copy", &copy);
             let read =
                 shell.commands_with(Operation::ReadBinaryLogsOfServer, " --no-defaults -S {copy}/copy.sock", values);
             lines.extend(read.into_iter().map(|read| read.between("", " | less")));
-        } else {
-            lines.extend(self.start_on_copy(&copy, ""));
         }
         lines.extend(shell.commands_with(Operation::QueryCopy, "", paths([("copy", &copy)])));
         lines
+    }
+
+    /// Returns the commands of [`Self::query_reader`], after the one that shows the saved binary logs if they are plaintext.
+    pub(super) fn inspect_reader(&self, steps: Steps<'_>) -> Vec<Command> {
+        let logs = self.complete_binary_logs().filter(|_| self.encrypted_binary_logs().is_none());
+        let read =
+            logs.map(|logs| self.read_binary_logs(logs, &self.saved_binary_logs(), steps).between("", " | less"));
+        read.into_iter().chain(self.query_reader()).collect()
+    }
+
+    /// Returns the binary logs, if the server on a copy must decrypt them.
+    fn logs_for_reader(&self) -> Option<&FileSet> {
+        self.encrypted_binary_logs().filter(|_| self.shell.supports(Operation::IndexBinaryLogs))
     }
 
     /// Returns the part of the save that has the binary logs.
@@ -110,21 +147,6 @@ impl Steps<'_> {
         self.saver(node).complete_binary_logs().is_some()
     }
 
-    /// Shows how the dumps of [`Self::dump_for_comparison`] differ. Returns `None` for fewer than two nodes.
-    pub(crate) fn compare_dumps(self, nodes: &[Node]) -> Option<Step> {
-        let base_name = |node| self.saver(node).dump_file().rsplit('/').next().map(str::to_owned);
-        let files = Vec::from_iter(nodes.iter().filter_map(base_name));
-        let (first, others) = files.split_first().filter(|(_, others)| !others.is_empty())?;
-        let text = "Compare the dumps. Copy them into one directory first. Lines with < or > are rows that only one side \
-                    has. Ignore the mysql.wsrep_* tables, which always differ.";
-        let commands = others
-            .iter()
-            .map(|other| Command::fill("diff {first} {other}", &paths([("first", first), ("other", other)])));
-        let outcome =
-            "If a dump is missing or too large for diff, decide by the positions and by where the clients wrote.";
-        Some(Step::new(Rejoin, Action::Compare, text).running(commands, Risk::None).or_else(outcome, Vec::new()))
-    }
-
     /// Shows from its binary logs what one side of a choice has written. This reads no table and writes no file.
     pub(crate) fn compare_binary_logs(self, node: &Node) -> Option<Step> {
         let saver = self.saver(node);
@@ -145,47 +167,6 @@ impl Steps<'_> {
             .step(Rejoin, Action::Compare, text.to_owned())
             .running([read.between("", &format!(" | {filter}"))], Risk::None);
         Some(step.or_else("If it fails, decide by the positions and by where the clients wrote.", Vec::new()))
-    }
-
-    /// Compares the rows of running sides in place. Returns `None` unless there are two or more.
-    pub(crate) fn compare_rows(self, nodes: &[Node]) -> Option<Step> {
-        let hosts = self.collect_arguments().filter(|_| nodes.iter().filter(|node| node.is_serving()).count() > 1)?;
-        let text =
-            "Compare the rows of each database. The data is too large for dumps, and this command writes no file.";
-        // On a host, root logs in only through the socket. A container has its password in the environment.
-        let login = if self.platform().is_host() { " --defaults-file {account_file}" } else { "" };
-        let compare = Command::fill(&format!("galera-rca compare{login} --rows {{database}}"), &CommandValues::new());
-        let command = Command::joined(&[compare, hosts], " ");
-        let step = Step::new(Rejoin, Action::Compare, text).running([command], Risk::None);
-        Some(step.or_else("If it cannot log in, decide by the positions and by where the clients wrote.", Vec::new()))
-    }
-
-    /// Asks for the rows that only the saved data of `node` has. `has_dump` says whether the plan has dumped it.
-    pub(crate) fn merge(self, node: &Node, has_dump: bool) -> Step {
-        let saver = self.saver(node);
-        let mut text =
-            "Recover the rows that only this node had. If the cluster is missing rows that you need, insert \
-                        them on one node."
-                .to_owned();
-        let (mut commands, mut reading) = (Vec::new(), String::new());
-        if has_dump {
-            let dump = saver.dump_file();
-            text += &format!(
-                " {dump} has one INSERT statement for each row of the dumped tables. The save has all tables."
-            );
-        } else if let Some(logs) = saver.complete_binary_logs().filter(|_| saver.encrypted_binary_logs().is_none()) {
-            commands.push(saver.read_binary_logs(logs, &saver.saved_binary_logs(), self).between("", " | less"));
-            reading.push_str(" The first command shows its changes, from the saved binary logs.");
-        }
-        reading.push_str(if commands.is_empty() { " These commands" } else { " The others" });
-        reading.push_str(" open a client on a copy of the save, and leave the save unchanged.");
-        if node.lacks_state_file || node.was_emptied_by_sst {
-            text.push_str(" If an earlier plan has cleared this node, the rows are in the save of that plan.");
-        }
-
-        commands.extend(saver.read_saved_data());
-        let step = Step { example: Command::joined(&commands, "\n"), ..saver.step(Rejoin, Action::Merge, text) };
-        step.explained(&reading).running(None, Risk::Low).requiring(Precondition::PrimaryComponent)
     }
 
     /// Shows how to read the tables that only the save of `node` has.

@@ -1,4 +1,8 @@
-//! The tables, keys and checksums that `compare --rows` requests from the servers, and the interface that reads them.
+//! The tables, keys and checksums that `compare` requests from the servers, and the interface that reads them.
+
+pub mod queries;
+pub mod scan;
+pub mod table;
 
 use std::time::Duration;
 
@@ -62,6 +66,13 @@ pub enum RowError {
     Interrupted,
 }
 
+impl RowError {
+    /// Returns the error for a result that lacks a row or a cell.
+    pub fn incomplete() -> Self {
+        Self::Failed("the server's response is incomplete".to_owned())
+    }
+}
+
 /// The number of rows in a range, and a hash of their contents.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Checksum {
@@ -122,4 +133,11 @@ pub trait RowSource {
 
     /// Reports that `rows` of an estimated `total` have been compared.
     fn report_progress(&mut self, rows: u64, total: u64);
+}
+
+/// A [`RowSource`] that also runs other queries.
+pub trait QuerySource: RowSource {
+    /// Runs a query whose first cell is `row` on the servers, and returns the other cells of the rows of each. `query` is
+    /// `None` if it could not be written safely, which is an error.
+    fn select(&mut self, servers: &[usize], query: Option<String>) -> Result<Vec<Vec<Vec<String>>>, RowError>;
 }

@@ -1,19 +1,20 @@
 //! `galera-rca compare`: finds differences between the definitions, accounts and rows of running nodes, or between the
 //! catalogs that `collect` has saved.
 
+mod merge;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use galera_rca_bundle::redact::Redactor;
-use galera_rca_diagnosis::check::compare::table::TableSelector;
 use galera_rca_diagnosis::check::compare::{Collection, CompareOptions, Comparison, Disclosure};
 use galera_rca_document::Document;
-use galera_rca_host::probe::live::{CatalogText, ServerAddress};
+use galera_rca_host::probe::live::{CatalogText, ClusterReader, ServerAddress};
 use galera_rca_input::{DiscoveredInputs, FoundFiles, is_archive, open};
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_node::catalog::{Catalog, HEADER, MAX_CATALOG_BYTES};
@@ -22,6 +23,7 @@ use galera_rca_node::layout::FileKind;
 use galera_rca_plan::Plan;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_report::{json, runbook};
+use galera_rca_rows::table::TableSelector;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
 use galera_rca_session::{read_node_files, read_option_files};
@@ -30,8 +32,8 @@ use galera_rca_text::node_id::NodeId;
 use super::containers::ContainerArgs;
 use super::help;
 use super::options::{DetailArgs, FailOnArgs, IgnoreArgs, OutputArgs, OutputFormat, RuleDirArgs, load_rule_table};
-use super::output::{FileVisibility, create_directory, write_atomically};
-use super::polling::{self, ClientArgs, DEFAULT_QUERY_TIMEOUT};
+use super::output::{FileVisibility, create_directory, parse_output_path, write_atomically};
+use super::polling::{self, ClientArgs, DEFAULT_QUERY_TIMEOUT, SshArgs};
 use super::progress::{Progress, Unit};
 use super::redaction::collection::read_container;
 use super::redaction::{RedactionArgs, redact_document};
@@ -43,11 +45,14 @@ Exit status:
   0  No differences at or above the --fail-on severity
   1  Differences at or above the --fail-on severity
   2  Usage error, or something could not be compared
+  With --merge-from, it is 0 if the file was written, and otherwise 2.
 
 Examples:
   galera-rca compare
   galera-rca compare --defaults-file admin.cnf db1 db2 db3
+  galera-rca compare --ssh db1 --ssh db2 --ssh db3
   galera-rca compare --rows shop --rows crm.customers
+  galera-rca compare --ssh db1 --merge-from db3 -o merge.sql
   galera-rca compare --compose --rows shop
   galera-rca compare cluster.tar.gz";
 
@@ -73,6 +78,16 @@ pub(crate) struct CompareArgs {
     /// By default, only primary keys and column names are printed.
     #[arg(long, requires = "rows")]
     show_values: bool,
+    /// Write SQL that adds the rows of SIDE to the cluster.
+    ///
+    /// SIDE is a server that accepts no more writes, named like the others. Write HOST:SOCKET for a server on an SSH
+    /// host or in a container, such as one on a save. Without --rows, all user tables are merged. The file changes no
+    /// existing row, and lists the conflicts. Review it before you run it.
+    #[arg(long, value_name = "SIDE", requires = "merge_file", conflicts_with_all = ["keep", "runbook", "save", "show_values"])]
+    merge_from: Option<String>,
+    /// Write the SQL of --merge-from to FILE.
+    #[arg(short = 'o', long = "output", value_name = "FILE", requires = "merge_from", value_parser = parse_output_path)]
+    merge_file: Option<PathBuf>,
     /// Treat NODE as authoritative instead of the majority.
     #[arg(long, value_name = "NODE")]
     keep: Option<String>,
@@ -88,6 +103,8 @@ pub(crate) struct CompareArgs {
     save: Option<PathBuf>,
     #[command(flatten)]
     platform: ContainerArgs,
+    #[command(flatten)]
+    ssh: SshArgs,
     #[command(flatten)]
     client: ClientArgs,
     /// Time limit for each query.
@@ -106,8 +123,29 @@ pub(crate) struct CompareArgs {
     redaction: RedactionArgs,
 }
 
+impl CompareArgs {
+    /// Connects to the servers, and to the other members if there is only one. `on_progress` receives the number of compared
+    /// rows and their estimated total.
+    fn connect<'a>(
+        &self,
+        addresses: Vec<ServerAddress>,
+        is_interrupted: &'a AtomicBool,
+        on_progress: &'a dyn Fn(u64, u64),
+    ) -> Result<ClusterReader<'a>> {
+        let reader = self.client.poller(addresses, self.timeout, None, false).into_reader(is_interrupted, on_progress);
+        reader.map_err(|reason| polling::client_error(&reason, "install the mariadb client"))
+    }
+}
+
 /// Compares the nodes, prints the report and returns the exit status.
 pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
+    ensure!(
+        !options.ssh.is_used() || !options.platform.is_used(),
+        "--ssh names hosts; for a container there, use --containers HOST:NAME"
+    );
+    if let Some((side, file)) = options.merge_from.as_ref().zip(options.merge_file.as_ref()) {
+        return merge::run(options, side, file);
+    }
     options.ignore.validate(&RuleDirArgs::default())?;
     let disclosure = match (options.redaction.is_requested(), options.show_values) {
         (true, _) => Disclosure::Names,
@@ -116,16 +154,18 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
     };
     let keep = options.keep.as_deref().map(NodeId::new);
     let choices = CompareOptions { keep, disclosure, ..CompareOptions::default() };
-    let addresses: Vec<_> = options.inputs.iter().filter_map(|input| polling::server_address(input)).collect();
+    let mut addresses: Vec<_> = options.inputs.iter().filter_map(|input| polling::server_address(input)).collect();
+    let has_files = addresses.len() < options.inputs.len();
+    addresses.extend(options.ssh.addresses()?);
     let mut containers = BTreeMap::new();
-    let comparison = if let Some(servers) = options.platform.servers(&options.inputs)? {
+    let comparison = if let Some(servers) = options.platform.servers(&options.inputs, options.ssh.config())? {
         let addresses = servers.iter().map(|server| server.address.clone()).collect();
         let (comparison, names) = compare_servers(options, addresses, choices)?;
         for (name, server) in names.iter().zip(servers) {
             containers.extend(server.container.map(|container| (NodeId::new(name), container)));
         }
         comparison
-    } else if addresses.len() == options.inputs.len() {
+    } else if !has_files {
         compare_servers(options, addresses, choices)?.0
     } else {
         ensure!(addresses.is_empty(), "cannot compare running servers with saved catalogs; pass only one kind");
@@ -155,11 +195,7 @@ fn compare_servers(
     let is_interrupted = terminal::catch_first_interrupt()?;
     let progress = Progress::counting(Unit::Rows, "comparing");
     let on_progress = |rows, total| progress.update(rows, || Some(total));
-    let mut reader = options
-        .client
-        .poller(addresses, options.timeout, None, false)
-        .into_reader(&is_interrupted, &on_progress)
-        .map_err(|reason| polling::client_error(&reason, "install the mariadb client"))?;
+    let mut reader = options.connect(addresses, &is_interrupted, &on_progress)?;
     let parse = |texts: &[CatalogText]| texts.iter().map(|saved| Catalog::parse(&saved.name, &saved.text)).collect();
     let texts = reader.read_catalogs();
     let mut comparison = Comparison::new(parse(&texts), choices);

@@ -3,9 +3,11 @@
 use std::str::FromStr;
 
 use galera_rca_node::catalog::Fact;
-use galera_rca_node::table_rows::{Column, ColumnClass, Key, Table};
 
-use super::observation::ObjectFacts;
+use crate::{Column, ColumnClass, Key, Table};
+
+/// The facts of one object on one node, in the order of the catalog. Empty if the node does not have the object.
+pub type ObjectFacts<'a> = Vec<&'a Fact>;
 
 /// A database, or one table of it, as given to `--rows`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,11 +15,11 @@ pub struct TableSelector(String);
 
 impl TableSelector {
     /// Returns whether this selects the table. Names are compared whole, so they may contain dots.
-    pub(super) fn matches(&self, schema: &str, name: &str) -> bool {
+    pub fn matches(&self, schema: &str, name: &str) -> bool {
         self.0.strip_prefix(schema).is_some_and(|rest| rest.is_empty() || rest.strip_prefix('.') == Some(name))
     }
 
-    pub(super) fn as_str(&self) -> &str {
+    pub fn as_str(&self) -> &str {
         &self.0
     }
 }
@@ -35,7 +37,7 @@ impl FromStr for TableSelector {
 ///
 /// # Errors
 /// Returns the reason why the rows cannot be compared.
-pub(super) fn describe_table(
+pub fn describe_table(
     schema: &str,
     name: &str,
     facts: &[ObjectFacts<'_>],
@@ -101,11 +103,12 @@ fn choose_key(facts: &[ObjectFacts<'_>], columns: &[Column]) -> Result<(String, 
     // A different collation gives the same range of keys different rows.
     let is_same =
         |kind: &str, part: &str| facts.iter().all(|facts| value_of(facts, kind, part) == value_of(first, kind, part));
-    let key_column =
-        |part: &String| columns.iter().find(|column| column.name == *part && is_same("column", part)).cloned();
+    let key_column = |(part, _): &(String, _)| {
+        columns.iter().find(|column| column.name == *part && is_same("column", part)).cloned()
+    };
 
     for index in candidates {
-        let key: Option<Vec<Column>> = quoted_names(&index.value).iter().map(key_column).collect();
+        let key: Option<Vec<Column>> = key_parts(&index.value).iter().map(key_column).collect();
         if let Some(key) = key
             && !key.is_empty()
             && is_same("index", &index.part)
@@ -117,7 +120,7 @@ fn choose_key(facts: &[ObjectFacts<'_>], columns: &[Column]) -> Result<(String, 
 }
 
 /// Formats a key for a reader, as in `id=7` or `code='a', day='2026-01-02'`.
-pub(super) fn describe_key(table: &Table, key: &Key) -> String {
+pub fn describe_key(table: &Table, key: &Key) -> String {
     let cells = table.key.iter().zip(key).map(|(column, cell)| {
         let text = match &column.class {
             ColumnClass::Number | ColumnClass::Float | ColumnClass::Ordinal => Some(cell.clone()),
@@ -130,13 +133,20 @@ pub(super) fn describe_key(table: &Table, key: &Key) -> String {
 }
 
 /// Classifies a column by its definition, such as `varchar(20) COLLATE latin1_bin NULL DEFAULT NULL`.
-fn classify_column(name: &str, definition: &str) -> Column {
-    let type_name = definition.trim_start_matches("STORED ").split(['(', ' ']).next().unwrap_or_default();
+pub fn classify_column(name: &str, definition: &str) -> Column {
+    let type_name = definition
+        .trim_start_matches("STORED ")
+        .trim_start_matches("VIRTUAL ")
+        .split(['(', ' '])
+        .next()
+        .unwrap_or_default();
     let class = match type_name {
         "tinyint" | "smallint" | "mediumint" | "int" | "bigint" | "decimal" | "year" => ColumnClass::Number,
         "float" | "double" => ColumnClass::Float,
         "enum" | "set" | "bit" => ColumnClass::Ordinal,
         "date" | "time" | "datetime" | "timestamp" | "uuid" | "inet4" | "inet6" => ColumnClass::Formatted,
+        // Only MySQL has this type, which accepts no binary string.
+        "json" => ColumnClass::Text("utf8mb4".to_owned()),
         _ => match definition.split_once(" COLLATE ").and_then(|(_, collation)| collation.split_once('_')) {
             Some((charset, _)) => ColumnClass::Text(charset.replace("utf8mb3", "utf8")),
             None => ColumnClass::Binary,
@@ -154,7 +164,7 @@ fn classify_column(name: &str, definition: &str) -> Column {
 
 /// Returns whether `index`, one of the facts of `table`, is an index by which all rows can be read in a unique order.
 fn identifies_rows(index: &Fact, table: &ObjectFacts<'_>) -> bool {
-    let is_usable = |name: &String| {
+    let is_usable = |(name, _): &(String, _)| {
         let Some(column) = table.iter().find(|fact| fact.kind == "column" && fact.part == *name) else { return false };
         // A unique key on a BLOB or TEXT column is a hash, which has no order.
         let type_name = column.value.split(' ').next().unwrap_or_default();
@@ -163,26 +173,41 @@ fn identifies_rows(index: &Fact, table: &ObjectFacts<'_>) -> bool {
         is_not_null && !["blob", "text", "VIRTUAL"].iter().any(|suffix| type_name.ends_with(suffix))
     };
     let is_unique = index.value.starts_with("UNIQUE ") && !index.value.ends_with(" IGNORED");
-    index.kind == "index"
-        && (index.part == "PRIMARY" || (is_unique && quoted_names(&index.value).iter().all(is_usable)))
+    index.kind == "index" && (index.part == "PRIMARY" || (is_unique && key_parts(&index.value).iter().all(is_usable)))
 }
 
-/// Returns the names in backticks in a definition such as ``PRIMARY KEY (`a`,`b`(10))``.
-fn quoted_names(definition: &str) -> Vec<String> {
-    let mut names: Vec<String> = Vec::new();
+/// Returns the columns in a definition such as ``PRIMARY KEY (`a`,`b`(10))``, each with the length of its prefix.
+pub fn key_parts(definition: &str) -> Vec<(String, Option<u32>)> {
+    let mut parts: Vec<(String, Option<u32>)> = Vec::new();
     let mut pieces = definition.split('`');
-    while let (Some(before), Some(name)) = (pieces.next(), pieces.next()) {
-        match names.last_mut() {
+    while let Some(before) = pieces.next() {
+        if let Some((_, prefix)) = parts.last_mut() {
+            *prefix = before.strip_prefix('(').and_then(|rest| rest.split_once(')')?.0.parse().ok());
+        }
+        match (pieces.next(), parts.last_mut()) {
             // A doubled backtick is part of the name.
-            Some(last) if before.is_empty() => *last += &format!("`{name}"),
-            _ => names.push(name.to_owned()),
+            (Some(name), Some((last, _))) if before.is_empty() => *last += &format!("`{name}"),
+            (Some(name), _) => parts.push((name.to_owned(), None)),
+            (None, _) => {}
         }
     }
-    names
+    parts
+}
+
+/// Returns whether the value of a `column` fact describes a generated column.
+pub fn is_generated(column: &str) -> bool {
+    column.starts_with("VIRTUAL ") || column.starts_with("STORED ")
+}
+
+/// Returns whether the facts of a table on one node prove that it has no rows.
+pub fn is_known_to_be_empty(facts: &ObjectFacts<'_>) -> bool {
+    let Some(size) = facts.iter().find(|fact| fact.kind == "size") else { return false };
+    // These engines report exact row counts, so an empty table needs no reading.
+    size.value == "0" && ["MyISAM", "Aria", "MEMORY"].contains(&size.part.as_str())
 }
 
 /// Decodes hexadecimal digits to text, or returns `None` if the bytes are not printable UTF-8.
-fn decode_hex(hex: &str) -> Option<String> {
+pub(crate) fn decode_hex(hex: &str) -> Option<String> {
     let pairs = (0..hex.len()).step_by(2).map(|start| u8::from_str_radix(hex.get(start..start + 2)?, 16).ok());
     String::from_utf8(pairs.collect::<Option<_>>()?).ok().filter(|text| !text.contains(char::is_control))
 }
