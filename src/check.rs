@@ -59,7 +59,8 @@ Examples:
   galera-rca check new.cnf --as /etc/mysql/mariadb.conf.d/60-galera.cnf
   galera-rca check --diff my.cnf | patch -p0
   galera-rca check --cert cert.pem --key key.pem --ca ca.pem
-  sudo galera-rca check --before-restart --wait 10m";
+  sudo galera-rca check --before-restart --wait 10m
+  galera-rca check --before-restart db2 --ssh db1 --ssh db2 --ssh db3";
 
 /// The options of `check`.
 #[derive(Debug, Args)]

@@ -435,7 +435,7 @@ impl<'a> NodeJob<'a> {
 }
 
 /// Runs `task` for all items at the same time, and returns the results in their order.
-fn in_parallel<T: Send, R: Send>(
+pub(crate) fn in_parallel<T: Send, R: Send>(
     items: impl Iterator<Item = T>,
     task: impl Fn(T) -> io::Result<R> + Sync,
 ) -> Result<Vec<R>> {

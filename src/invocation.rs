@@ -1,6 +1,6 @@
 //! Writes the inputs and options of this run as shell words, for the commands that a report suggests.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 use galera_rca_document::invocation::{Inputs, Invocation};
@@ -9,6 +9,7 @@ use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::procedures;
 use galera_rca_text::quote::shell_word;
 
+use crate::follow::FollowArgs;
 use crate::logs::AnalysisArgs;
 
 /// Stands for the file to which a person has saved a pipe.
@@ -22,21 +23,7 @@ impl AnalysisArgs {
 
     fn printable_invocation(&self) -> Option<Invocation> {
         let logs = &self.logs;
-        let mut inputs = Vec::new();
-        for path in &logs.inputs {
-            inputs.push(path_word(path)?);
-        }
-        for (node, path) in &logs.nodes {
-            inputs.push(format!("--node {}={}", shell_word(node, CaptureType::Node)?, path_word(path)?));
-        }
-        inputs.extend(logs.local.then(|| "--local".to_owned()));
-        // The report does not depend on the order of the inputs.
-        inputs.sort_by_key(|input| (input.starts_with("--"), input.clone()));
-        let inputs = match logs.has_stream() {
-            true if inputs.is_empty() => Inputs::Piped(vec![SAVED_PIPE.to_owned()]),
-            true => Inputs::Piped(inputs),
-            false => Inputs::Files(inputs),
-        };
+        let inputs = name_inputs(&logs.inputs, &logs.nodes, logs.local, logs.has_stream())?;
         let platform = logs.platform.and_then(|platform| platform.to_possible_value());
         let options = [
             option("by", &logs.export_split.by)?,
@@ -50,9 +37,39 @@ impl AnalysisArgs {
         // The sign of a relative time is optional, and would make the value look like an option.
         let time = |name, time: &Option<String>| option(name, time.as_ref().map(|time| time.trim_start_matches('-')));
         let time_window = [time("since", &self.since)?, time("until", &self.until)?].concat();
-        let has_sudo = std::env::var_os("SUDO_USER").is_some();
-        Some(Invocation { inputs, options: options.concat(), time_window, has_sudo })
+        Some(Invocation { inputs, options: options.concat(), time_window, has_sudo: has_sudo() })
     }
+}
+
+impl FollowArgs {
+    /// Returns the arguments that analyze the followed logs. If one of them cannot be printed, the result names no input.
+    pub(crate) fn invocation(&self, has_stream: bool) -> Invocation {
+        let inputs = name_inputs(&self.inputs, &self.nodes, self.local, has_stream).unwrap_or_default();
+        Invocation { inputs, has_sudo: has_sudo(), ..Invocation::default() }
+    }
+}
+
+fn has_sudo() -> bool {
+    std::env::var_os("SUDO_USER").is_some()
+}
+
+/// Returns the arguments for `paths`, the values of `--node` and `--local`, or `None` if one cannot be printed.
+fn name_inputs(paths: &[PathBuf], nodes: &[(String, PathBuf)], is_local: bool, has_stream: bool) -> Option<Inputs> {
+    let mut inputs = Vec::new();
+    for path in paths {
+        inputs.push(path_word(path)?);
+    }
+    for (node, path) in nodes {
+        inputs.push(format!("--node {}={}", shell_word(node, CaptureType::Node)?, path_word(path)?));
+    }
+    inputs.extend(is_local.then(|| "--local".to_owned()));
+    // The report does not depend on the order of the inputs.
+    inputs.sort_by_key(|input| (input.starts_with("--"), input.clone()));
+    Some(match has_stream {
+        true if inputs.is_empty() => Inputs::Piped(vec![SAVED_PIPE.to_owned()]),
+        true => Inputs::Piped(inputs),
+        false => Inputs::Files(inputs),
+    })
 }
 
 /// Returns `--NAME VALUE` for each value, or `None` if one cannot be printed.

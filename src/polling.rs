@@ -99,7 +99,7 @@ pub(crate) struct SshArgs {
     #[arg(long = "ssh", value_name = "[USER@]HOST", help_heading = help::CONNECTION)]
     hosts: Vec<String>,
     /// Use FILE instead of ~/.ssh/config.
-    #[arg(long, value_name = "FILE", help_heading = help::CONNECTION)]
+    #[arg(short = 'F', long, value_name = "FILE", help_heading = help::CONNECTION)]
     ssh_config: Option<String>,
 }
 

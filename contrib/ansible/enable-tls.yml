@@ -1,5 +1,26 @@
 # Enables TLS in a running plaintext cluster, with two rolling restarts. It can be repeated after a failure. An arbitrator
 # needs TLS before the second pass; see `galera-rca runbook enable-tls`.
+- name: Test the variables on all nodes before any is changed
+  hosts: galera
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Check galera_provider_options
+      ansible.builtin.command:
+        cmd: galera-rca check --brief -
+        stdin: |
+          [galera]
+          wsrep_on = ON
+          wsrep_provider = /usr/lib/galera/libgalera_smm.so
+          wsrep_cluster_address = gcomm://db1,db2,db3
+          binlog_format = ROW
+          wsrep_provider_options = "{{ galera_provider_options }}"
+      changed_when: false
+
+    - ansible.builtin.import_tasks: tasks/variables.yml
+    - ansible.builtin.import_tasks: tasks/find-stopped.yml
+
 - name: Give every node its files before any restart
   hosts: galera
   become: true
@@ -23,7 +44,7 @@
     - ansible.builtin.import_tasks: tasks/find-tls.yml
 
 - name: Accept TLS beside plaintext, on one node at a time
-  hosts: galera
+  hosts: galera_stopped:galera
   become: true
   gather_facts: false
   serial: 1
@@ -45,7 +66,7 @@
     - ansible.builtin.import_tasks: tasks/find-tls.yml
 
 - name: Require TLS, on one node at a time
-  hosts: galera
+  hosts: galera_stopped:galera
   become: true
   gather_facts: false
   serial: 1

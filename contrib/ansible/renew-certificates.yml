@@ -1,7 +1,16 @@
 # Replaces the certificates and keys without a restart. The CA stays the same; to replace it, see
 # `galera-rca runbook rotate-ca`.
-- name: Renew the certificate of one node at a time
+- name: Test the variables on all nodes before any is changed
   hosts: galera
+  become: true
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - ansible.builtin.import_tasks: tasks/variables.yml
+    - ansible.builtin.import_tasks: tasks/find-stopped.yml
+
+- name: Renew the certificate of one node at a time
+  hosts: galera_stopped:galera
   become: true
   gather_facts: false
   serial: 1
@@ -13,5 +22,8 @@
       ansible.builtin.shell: "! systemctl -q is-active mariadb || mariadb -e 'FLUSH SSL'"
 
     - name: Check that the node could return with these files
-      ansible.builtin.command: galera-rca check --before-restart --wait {{ galera_patience }}
+      ansible.builtin.command: "{{ galera_gate }}"
       changed_when: false
+
+    - ansible.builtin.import_tasks: tasks/restart.yml
+      when: was_active.rc != 0

@@ -7,6 +7,7 @@ use std::path::{Component, Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use galera_rca_diagnosis::check::candidate::{Assessment, Candidate, FileUse, severity_of_added as severity};
 use galera_rca_diagnosis::check::node_files::NodeOptionFiles;
+use galera_rca_diagnosis::restart::{Objection, Refusal};
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::file::{self, CheckedFiles};
 use galera_rca_host::probe::host_facts::gather_local;
@@ -22,6 +23,7 @@ use galera_rca_rules::tables::config_check;
 use galera_rca_session::ScannedInputs;
 use galera_rca_text::printable::sanitize;
 
+use super::restart::{local_refusals_with, refusals_with};
 use super::{CheckArgs, feed_non_log_inputs, is_local_option_file, read_given_tls_file};
 use crate::logs::Analysis;
 use crate::terminal::{EXIT_FINDINGS, EXIT_OK, print_message};
@@ -78,19 +80,26 @@ pub(super) fn run(options: &CheckArgs, destination: &Destination) -> Result<u8> 
     )?;
     ensure!(analysis.scanned.problems.iter().all(|problem| !problem.is_fatal()), "an input could not be read");
 
-    let mut assessment = assessment?;
+    let (mut assessment, (node_index, option_files)) = assessment?;
+    let is_option_file = assessment.file_use == FileUse::Read && assessment.is_option_file;
+    let refusals = match destination.node {
+        _ if !is_option_file => Some(Vec::new()),
+        Some(_) => Some(refusals_with(&options.analysis, analysis.scanned, node_index, option_files)?),
+        None => local_refusals_with(&options.analysis, option_files)?,
+    };
     assessment.added.retain(|finding| !options.analysis.ignore.ignored_rules.iter().any(|id| id == finding.check_id));
-    print(&assessment, options, destination)
+    print(&assessment, refusals.as_deref(), options, destination)
 }
 
-/// Puts `file` among the other files of its node, and compares the findings.
+/// Puts `file` among the other files of its node, and compares the findings. Also returns the index of that node, with those
+/// files.
 fn assess(
     scanned: &ScannedInputs,
     model: &ClusterModel<'_>,
     destination: &Destination,
     file: TlsFile,
     [key, ca_file]: [Option<TlsFile>; 2],
-) -> Result<Assessment> {
+) -> Result<(Assessment, (usize, NodeOptionFiles))> {
     let content = file.content.clone()?;
     let local = WithFile { path: resolve(&destination.path), content: &content };
     let configurations = &scanned.node_files.configurations;
@@ -109,7 +118,8 @@ fn assess(
     };
 
     let candidate = Candidate { file, is_destination: &is_destination, node_index, option_files, key, ca_file };
-    scanned.assess(&candidate, model, &LocalHost).context("the option files of the node were not found")
+    let assessment = scanned.assess(&candidate, model, &LocalHost);
+    Ok((assessment.context("the option files of the node were not found")?, (node_index, candidate.option_files)))
 }
 
 /// Follows the symbolic links in a path on this host, whose last part need not exist.
@@ -150,12 +160,26 @@ impl OptionFileSource for WithFile<'_> {
     }
 }
 
-/// Prints the verdict, the added faults and what was not checked. Returns the exit status.
-fn print(assessment: &Assessment, options: &CheckArgs, destination: &Destination) -> Result<u8> {
-    let Assessment { node, file_use, added, existing, unchecked } = assessment;
+/// Prints the verdict, the added faults and what was not checked. `refusals` are those that the check before a restart would
+/// add, or `None` if it cannot be run. Returns the exit status.
+fn print(
+    assessment: &Assessment,
+    refusals: Option<&[Objection]>,
+    options: &CheckArgs,
+    destination: &Destination,
+) -> Result<u8> {
+    let Assessment { node, file_use, added, existing, unchecked, .. } = assessment;
     let fails = |severity| options.exit_policy.threshold().is_some_and(|threshold| severity >= threshold);
     let disables_galera = *file_use == FileUse::DisablesGalera;
-    let is_rejected = added.iter().map(severity).any(fails) || (disables_galera && fails(Severity::Critical));
+    let is_reported = |refusal: &&Objection| match refusal {
+        Objection::Refusal(Refusal::Obstacle { check_id, .. }) => {
+            added.iter().any(|finding| finding.check_id == *check_id && fails(severity(finding)))
+        }
+        _ => false,
+    };
+    let further = Vec::from_iter(refusals.into_iter().flatten().filter(|refusal| !is_reported(refusal)));
+    let is_critical = disables_galera || !further.is_empty();
+    let is_rejected = added.iter().map(severity).any(fails) || (is_critical && fails(Severity::Critical));
 
     let path = destination.path.display();
     if *file_use == FileUse::Unused && !is_rejected {
@@ -174,6 +198,7 @@ fn print(assessment: &Assessment, options: &CheckArgs, destination: &Destination
     if disables_galera {
         lines.push(format!("CRITICAL  With this file, {node} would start without Galera."));
     }
+    lines.extend(further.iter().map(|refusal| format!("CRITICAL  A restart would be {}", refusal.describe(node))));
 
     let mut shown = Vec::from_iter(added.iter().filter(|own| severity(own) > Severity::Info || fails(Severity::Info)));
     shown.sort_by_key(|finding| (!finding.node.contains(node), std::cmp::Reverse(severity(finding))));
@@ -190,6 +215,9 @@ fn print(assessment: &Assessment, options: &CheckArgs, destination: &Destination
     }
     for gap in unchecked {
         lines.push(format!("MISSING   {}", gap.summary()));
+    }
+    if refusals.is_none() {
+        lines.push("MISSING   Run this as root, to compare the file with the running server.".to_owned());
     }
     let others = if destination.node.is_none() { ", and the other nodes" } else { "" };
     lines.push(format!("NOTE      Not checked: the owner and the mode of the file{others}."));

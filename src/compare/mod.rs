@@ -17,6 +17,7 @@ use galera_rca_document::Document;
 use galera_rca_host::probe::live::{CatalogText, ClusterReader, ServerAddress};
 use galera_rca_input::{DiscoveredInputs, FoundFiles, is_archive, open};
 use galera_rca_log::decode::first_timestamp_millis;
+use galera_rca_log::stored_format::check_version;
 use galera_rca_node::catalog::{Catalog, HEADER, MAX_CATALOG_BYTES};
 use galera_rca_node::container::Container;
 use galera_rca_node::layout::FileKind;
@@ -302,6 +303,7 @@ fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<(Vec<SavedNode>, Collection
     let read = |path: &Path| -> Result<String> {
         let mut bytes = Vec::new();
         open(path)?.reader.take(MAX_CATALOG_BYTES as u64).read_to_end(&mut bytes)?;
+        check_version(&bytes)?;
         ensure!(bytes.starts_with(HEADER.as_bytes()), "it is not a catalog from 'galera-rca collect' or --save");
         Ok(String::from_utf8_lossy_owned(bytes))
     };

@@ -10,6 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use chrono::NaiveDateTime;
 use galera_rca_diagnosis::follow::tracker::IncidentTracker;
 use galera_rca_input::tail::Checkpoint;
+use galera_rca_log::stored_format::check_version;
 use galera_rca_model::state::OperationalState;
 use galera_rca_text::node_id::NodeId;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -23,7 +24,8 @@ const SCHEMA: &str = "galera-rca/follow-state/2";
 /// How a state file of any version starts, ignoring whitespace.
 const FILE_PREFIX: &[u8] = br#"{"schema":"galera-rca/follow-state/"#;
 
-/// Everything that the next run needs in order to resume.
+/// Everything that the next run needs in order to resume. A new field of any of its parts needs `#[serde(default)]`, so that
+/// the files of earlier releases keep opening.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct FollowState {
     schema: String,
@@ -91,10 +93,10 @@ impl FollowState {
     }
 
     /// Loads the state of an earlier run. Returns an empty state if there is none, and an empty state with a warning if
-    /// the file is truncated or from another version.
+    /// the file is truncated or has an earlier format.
     ///
     /// # Errors
-    /// The file cannot be read, or it is not a state file.
+    /// The file cannot be read, is not a state file, or is from a later version.
     pub(crate) fn load(path: &Path) -> Result<(Self, Option<String>)> {
         // A device cannot be read back, and reading a pipe would block.
         if path.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir()) {
@@ -111,14 +113,22 @@ impl FollowState {
             "{} is not a galera-rca state file; pass the name of a new file to --state",
             path.display()
         );
+        check_version(&text).with_context(|| format!("cannot resume from {}", path.display()))?;
         let reason = match serde_json::from_slice::<Self>(&text) {
             Ok(state) if state.schema == SCHEMA => {
                 let modified = path.metadata().and_then(|metadata| metadata.modified()).ok();
                 let saved_at = modified.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
                 return Ok((Self { saved_at, ..state }, None));
             }
-            Ok(_) => "was written by another version",
-            Err(error) if error.is_data() => "was written by another version",
+            // Starting over would drop the alerts that the file still holds.
+            Err(error) if error.is_data() && memchr::memmem::find(&text, SCHEMA.as_bytes()).is_some() => {
+                bail!(
+                    "cannot resume from {}: {error}; upgrade galera-rca, or pass a new file to --state",
+                    path.display()
+                )
+            }
+            Ok(_) => "has an earlier format",
+            Err(error) if error.is_data() => "has an earlier format",
             Err(_) => "is empty or truncated",
         };
         let warning = format!("{} {reason}; starting over, so open incidents may be repeated", path.display());

@@ -8,6 +8,7 @@ use anyhow::Result;
 use clap::ValueEnum;
 use galera_rca_diagnosis::follow::event::{FollowEvent, IncidentStatus};
 use galera_rca_diagnosis::follow::state::FollowedNode;
+use galera_rca_document::invocation::Invocation;
 use galera_rca_report::text::TextOptions;
 use galera_rca_report::{follow, json};
 use galera_rca_text::node_id::NodeId;
@@ -33,6 +34,8 @@ impl Format for FollowFormat {
 pub(crate) struct EventDispatcher {
     pub format: FollowFormat,
     pub options: TextOptions,
+    /// How another command reads the followed logs.
+    invocation: Invocation,
     pub hook: Option<DiagnosisHook>,
     pub metrics: MetricsPublisher,
     pub sinks: Sinks,
@@ -48,12 +51,23 @@ impl EventDispatcher {
     pub(crate) fn new(
         format: FollowFormat,
         options: TextOptions,
+        invocation: Invocation,
         hook: Option<DiagnosisHook>,
         metrics: MetricsPublisher,
         sinks: Sinks,
     ) -> Self {
         let status_board = (format == FollowFormat::Text && io::stdout().is_terminal()).then(StatusBoard::default);
-        Self { format, options, hook, metrics, sinks, is_stdout_closed: false, status_board, problems: Vec::new() }
+        Self {
+            format,
+            options,
+            invocation,
+            hook,
+            metrics,
+            sinks,
+            is_stdout_closed: false,
+            status_board,
+            problems: Vec::new(),
+        }
     }
 
     /// Passes an event to the hook and prints it. Events for the sinks are queued separately.
@@ -69,7 +83,9 @@ impl EventDispatcher {
         }
         let mut text = Vec::new();
         match self.format {
-            FollowFormat::Text => follow::write(&mut text, event, self.options, io::stdout().is_terminal())?,
+            FollowFormat::Text => {
+                follow::write(&mut text, event, &self.invocation, self.options, io::stdout().is_terminal())?
+            }
             FollowFormat::Ndjson => json::write_json_lines(&mut text, std::slice::from_ref(event))?,
         }
         let print = || -> io::Result<()> {

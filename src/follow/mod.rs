@@ -160,8 +160,8 @@ const STATE_SAVE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Follows the logs until a signal arrives, all streams end, `--exit-on` is met or `--timeout` expires. Returns the
 /// exit status.
-pub(crate) fn run(options: &FollowArgs) -> Result<u8> {
-    let mut options = options.clone();
+pub(crate) fn run(arguments: &FollowArgs) -> Result<u8> {
+    let mut options = arguments.clone();
     let mut needs_journal = false;
     let lacks_inputs = options.inputs.is_empty() && options.nodes.is_empty() && options.live.is_none();
     if options.local || (lacks_inputs && local_log::is_nothing_piped()) {
@@ -180,10 +180,12 @@ pub(crate) fn run(options: &FollowArgs) -> Result<u8> {
     let _state_lock = options.state.as_deref().map(FollowState::lock).transpose()?;
     let (mut state, state_warning) = options.state.as_deref().map(FollowState::load).transpose()?.unwrap_or_default();
     let files = options.inputs.iter().chain(options.nodes.iter().map(|(_, path)| path));
+    let invocation = arguments.invocation(files.clone().any(|path| is_stream(path)));
     let watcher = ChangeWatcher::new(files.filter(|path| !is_stream(path)).cloned().collect());
     let dispatcher = EventDispatcher::new(
         options.format.selected(),
         terminal::text_options(&options.terminal),
+        invocation,
         options.on_diagnosis.clone().map(DiagnosisHook::new),
         MetricsPublisher::new(options.metrics.clone(), options.metrics_listen)?,
         Sinks::new(&options.sinks, std::mem::take(&mut state.outbox), &watcher.waker())?,
@@ -255,7 +257,9 @@ fn run_loop(follower: &mut LogFollower<'_>, options: &FollowArgs, watcher: &Chan
         watcher.wait(follower.max_sleep());
     };
     follower.finish(state_file.is_some())?;
-    let save_errors = save_and_drain(follower, state_file);
+    // A run that ends by itself may be the only one, so a failed alert would never be sent.
+    let has_finished = follower.should_exit() || follower.has_ended();
+    let save_errors = save_and_drain(follower, state_file, || has_finished && !stop.load(Ordering::Relaxed));
     for problem in save_errors.into_iter().chain(follower.dispatcher.finish()) {
         terminal::print_message(&problem);
     }
@@ -263,11 +267,16 @@ fn run_loop(follower: &mut LogFollower<'_>, options: &FollowArgs, watcher: &Chan
     Ok(exit_status.unwrap_or_else(|| terminal::exit_status(follower.outcome())))
 }
 
-/// Saves the state and delivers the remaining events to the sinks. Returns the errors from saving.
-fn save_and_drain(follower: &mut LogFollower<'_>, mut file: Option<PeriodicFile>) -> Vec<String> {
+/// Saves the state and delivers the remaining events to the sinks. A failed delivery is retried while `may_retry` holds.
+/// Returns the errors from saving.
+fn save_and_drain(
+    follower: &mut LogFollower<'_>,
+    mut file: Option<PeriodicFile>,
+    may_retry: impl Fn() -> bool,
+) -> Vec<String> {
     let mut state = follower.state();
     let mut problems = Vec::from_iter(file.as_mut().and_then(|file| state.save(file)));
-    follower.dispatcher.sinks.drain(file.as_ref().is_some_and(|file| !file.is_failing()), |outbox| {
+    follower.dispatcher.sinks.drain(file.as_ref().is_some_and(|file| !file.is_failing()), may_retry, |outbox| {
         state.outbox = outbox;
         problems.extend(file.as_mut().and_then(|file| state.save(file)));
     });

@@ -13,15 +13,17 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use crossterm::cursor::{Hide, MoveTo, Show};
+use crossterm::cursor::{Hide, Show};
 use crossterm::execute;
-use crossterm::style::Print;
+use crossterm::style::{Print, force_color_output};
 use crossterm::terminal::{
     self, Clear, ClearType, DisableLineWrap, EnableLineWrap, EnterAlternateScreen, LeaveAlternateScreen,
 };
-use ratatui_core::buffer::{Buffer, Cell};
+use ratatui_core::backend::Backend;
+use ratatui_core::buffer::Buffer;
 use ratatui_core::layout::Rect;
-use ratatui_core::style::{Color, Modifier};
+use ratatui_core::style::Color;
+use ratatui_crossterm::CrosstermBackend;
 use signal_hook::consts::{FORBIDDEN, SIGCHLD, SIGCONT, SIGPIPE, SIGTSTP, SIGTTIN, SIGTTOU, SIGURG, SIGWINCH};
 use signal_hook::iterator::Signals;
 use signal_hook::low_level;
@@ -63,6 +65,8 @@ impl AlternateScreen {
             previous_hook(panic);
         }));
         spawn_signal_thread()?;
+        // `color` has already been chosen with regard to `NO_COLOR`, which `--color` overrides.
+        force_color_output(true);
         let screen = Self { previous_frame: Buffer::default(), color };
         enter_screen().map(|()| screen)
     }
@@ -81,17 +85,10 @@ impl AlternateScreen {
             write!(bytes, "{}{}", anstyle::Reset, Clear(ClearType::All))?;
         }
         draw(&mut next);
-        let (mut cursor, mut current_style) = (None, None);
-        for (x, y, cell) in self.previous_frame.diff(&next) {
-            if cursor.replace((x + 1, y)) != Some((x, y)) {
-                write!(bytes, "{}", MoveTo(x, y))?;
-            }
-            let style = cell_style(cell, self.color);
-            if current_style.replace(style) != Some(style) {
-                write!(bytes, "{}{style}", anstyle::Reset)?;
-            }
-            bytes.extend(cell.symbol().bytes());
+        if !self.color {
+            next.set_style(next.area, Color::Reset);
         }
+        CrosstermBackend::new(&mut bytes).draw(self.previous_frame.diff(&next).into_iter())?;
         self.previous_frame = next;
         write_if_active(&bytes)
     }
@@ -117,28 +114,6 @@ impl Drop for AlternateScreen {
     fn drop(&mut self) {
         restore_terminal();
     }
-}
-
-/// Converts the style of a cell. Only basic ANSI colors are used, which every terminal supports and which follow the
-/// user's theme.
-fn cell_style(cell: &Cell, color: bool) -> anstyle::Style {
-    use anstyle::{AnsiColor, Effects};
-    let colors = [
-        (Color::Red, AnsiColor::Red),
-        (Color::Green, AnsiColor::Green),
-        (Color::Yellow, AnsiColor::Yellow),
-        (Color::Cyan, AnsiColor::Cyan),
-    ];
-    let effects = [
-        (Modifier::BOLD, Effects::BOLD),
-        (Modifier::DIM, Effects::DIMMED),
-        (Modifier::REVERSED, Effects::INVERT),
-        (Modifier::UNDERLINED, Effects::UNDERLINE),
-    ];
-    let foreground =
-        colors.into_iter().find(|(cell_color, _)| color && *cell_color == cell.fg).map(|(_, ansi)| ansi.into());
-    let effects = effects.into_iter().filter(|(modifier, _)| cell.modifier.contains(*modifier));
-    effects.fold(anstyle::Style::new().fg_color(foreground), |style, (_, effect)| style | effect)
 }
 
 /// Returns the terminal size, at most 1000 by 500. A serial line reports no size and gets 80 by 24.

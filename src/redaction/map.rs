@@ -5,9 +5,10 @@ use std::fs::{File, TryLockError};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use galera_rca_bundle::redact::{Redactor, map_file};
 use galera_rca_input::roots;
+use galera_rca_log::stored_format::check_version;
 
 use crate::output::{FileVisibility, open_lock_file, write_atomically};
 
@@ -89,6 +90,7 @@ pub(crate) fn read_pseudonym_map(path: Option<&Path>) -> Result<Vec<(String, Str
         Ok(metadata) if metadata.is_file() => {
             let mut bytes = Vec::new();
             roots::open(path).and_then(|mut file| file.read_to_end(&mut bytes)).map_err(|error| failure(&error))?;
+            check_version(&bytes).with_context(|| format!("cannot use the pseudonym map {}", path.display()))?;
             return map_file::parse(&bytes).map_err(|damage| failure(&damage));
         }
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => return Err(failure(&error)),

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Error, Result, anyhow};
 use clap::{Arg, Command};
 use galera_rca_host::collect::ssh::SshTarget;
+use galera_rca_log::stored_format::check_version;
 use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_rules::nearest::hint;
 use toml::Spanned;
@@ -135,6 +136,7 @@ impl SettingsFile<'_> {
     /// # Errors
     /// The text is not valid TOML, or has an unknown key or an invalid node. The message includes the line number.
     pub(crate) fn parse(&self, parser: &Command) -> Result<UserSettings> {
+        check_version(self.text.as_bytes()).map_err(|error| self.error_at(0..0, &error.to_string()))?;
         let root =
             DeTable::parse(self.text).map_err(|error| self.error_at(error.span().unwrap_or(0..0), error.message()))?;
         let mut settings = UserSettings::default();

@@ -1,4 +1,4 @@
-"""Drives galera-rca.html in Chromium as a user would. Shared by the tests, the screenshots and the benchmark."""
+"""Drives galera-rca.html in a browser as a user would. Shared by the tests, the screenshots and the benchmark."""
 
 import os
 import re
@@ -26,6 +26,14 @@ def chromium():
         yield playwright.chromium.launch(executable_path=next(executables, None), args=["--disable-gpu"])
 
 
+@contextmanager
+def firefox():
+    """Starts the system's Firefox, which Playwright drives through WebDriver BiDi."""
+    executables = filter(None, map(shutil.which, ["firefox-esr", "firefox"]))
+    with sync_playwright() as playwright:
+        yield playwright.firefox.launch(channel="moz-firefox", executable_path=next(executables, None))
+
+
 class Tab:
     """A browser tab that records all requests of the page and its workers, and all errors, including CSP violations."""
 
@@ -48,6 +56,15 @@ class Tab:
         data = {"items": [], "files": [str(path) for path in paths], "dragOperationsMask": 1}
         for step in ["dragEnter", "dragOver", "drop"]:
             session.send("Input.dispatchDragEvent", {"type": step, "x": 200, "y": 300, "data": data})
+
+    def paste(self, text):
+        """Pastes text outside of any input field."""
+        script = """text => {
+            const clipboardData = new DataTransfer();
+            clipboardData.setData("text/plain", text);
+            document.body.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true }));
+        }"""
+        self.page.evaluate(script, text)
 
     def analyze(self, *paths):
         """Resets the page, drops the files on it and waits for the report."""

@@ -1,4 +1,4 @@
-"""Tests the page in Chromium against the CLI. Each test also fails on any network request or script error."""
+"""Tests the page in Chromium and Firefox against the CLI. Each test also fails on any network request or script error."""
 
 import functools
 import gzip
@@ -16,7 +16,7 @@ import unittest
 from pathlib import Path
 from urllib.parse import quote
 
-from driver import DESKTOP, PAGE, PHONE, PROGRAM, ROOT, SAMPLES, THREE_LOGS, Tab, chromium, expect
+from driver import DESKTOP, PAGE, PHONE, PROGRAM, ROOT, SAMPLES, THREE_LOGS, Tab, chromium, expect, firefox
 
 DECISIVE_TEXT = "unable to get local issuer certificate"
 UNSAFE = "[ERROR] WSREP: It may not be safe to bootstrap the cluster from this node."
@@ -297,6 +297,76 @@ class Page(unittest.TestCase):
         tab("#take").click()
         expect(tab("#diagnosis-1")).to_contain_text(DECISIVE_TEXT)
 
+    def test_short_paste_is_explained_beside_an_unchanged_report(self):
+        tab = self.tab()
+        tab.analyze(SAMPLES / "healthy/ctl-rolling-restart")
+        report = tab("#report").inner_html()
+        tab.paste(UNSAFE)
+        expect(tab("#explained .source code").first).to_contain_text("bootstrap")
+        expect(tab("#input-list li")).to_have_count(1)
+        self.assertEqual(tab("#report").inner_html(), report)
+        tab("#dismiss").click()
+        expect(tab("#explained")).to_be_hidden()
+
+    def test_clear_empties_the_box(self):
+        tab = self.tab()
+        tab("#pasted").fill(NODE1.decode())
+        tab("#take").click()
+        tab("#anew").click()
+        expect(tab("#pasted")).to_have_value("")
+
+    def test_inputs_are_listed_and_can_be_removed(self):
+        tab = self.tab("#example")
+        expect(tab("#inputs-label")).to_have_text("Example")
+        tab.drop(*THREE_LOGS[:2])
+        expect(tab("#inputs-label")).to_have_text("Inputs")
+        tab.drop(THREE_LOGS[2])
+        expect(tab("#input-list li")).to_have_text([f"{log.name}×" for log in THREE_LOGS])
+        expect(tab("#inputs-note")).to_contain_text("together with the earlier ones")
+        tab("[aria-label='Remove node1.log']").click()
+        expect(tab("#input-list li")).to_have_count(2)
+        self.assert_matches_cli(tab, THREE_LOGS[1:])
+
+    def test_stop_keeps_the_earlier_inputs(self):
+        tab = self.tab()
+        tab.analyze(*THREE_LOGS)
+        tab.drop(self.write("node4.log.zst", zstd(NODE1 * 500) * 3000))
+        tab("#stop").click()
+        expect(tab("#inputs-note")).to_contain_text("earlier inputs")
+        self.assert_matches_cli(tab, THREE_LOGS)
+
+    def test_commands_are_shown_whole_and_none_prints_a_part_of_the_page(self):
+        tab = self.tab(viewport={"width": 375, "height": 667})
+        is_cut = "box => box.scrollHeight > box.clientHeight + 1 || box.scrollWidth > box.clientWidth + 1"
+        for sample in sorted({log.parent for log in SAMPLES.rglob("*.log")}):
+            with self.subTest(sample.name):
+                tab.analyze(sample)
+                self.assertEqual(tab(".command").evaluate_all(f"boxes => boxes.filter({is_cut}).map(box => box.textContent)"), [])
+                self.assertNotRegex(tab(".first").inner_text(), r"galera-rca (runbook|incidents|timeline|report)")
+                self.assertNotIn("--full", tab("#report").text_content())
+                for target in tab(".first a").evaluate_all("links => links.map(link => link.hash)"):
+                    expect(tab(target)).to_have_count(1)
+
+    def test_quoted_line_of_the_cause_opens_the_logs(self):
+        tab = self.tab()
+        tab.analyze(SAMPLES / "opt-unknown-key")
+        quotation = tab(".first .field-cause code.opens").first
+        line = int(quotation.get_attribute("data-line"))
+        text = (SAMPLES / quotation.get_attribute("data-input")).read_text().splitlines()[line - 1]
+        quotation.click()
+        expect(tab.selected()).to_contain_text(text[-30:])
+
+    def test_lists_of_incidents_keep_their_columns(self):
+        edges = "rows => rows.map(row => [...row.cells].map(cell => cell.getBoundingClientRect()).map(box => [box.left, box.right]))"
+        for viewport in [DESKTOP, {"width": 375, "height": 667}]:
+            tab = self.tab(viewport=viewport)
+            tab.analyze(*sorted((ROOT / "tests/incidents/random/chaos").glob("*.log.zst")))
+            for table in [".field-latest table", "main table[data-filter=incidents]"]:
+                rows = tab(f"{table} tr").evaluate_all(edges)
+                self.assertGreater(len(rows), 5)
+                self.assertEqual(rows, rows[:1] * len(rows))
+                self.assertLessEqual(max(right for _, right in rows[0]), viewport["width"])
+
     def test_stop_terminates_the_worker(self):
         tab = self.tab()
         tab.page.evaluate("compiledEngine.then(() => null)")
@@ -330,6 +400,16 @@ class Page(unittest.TestCase):
                 self.assertEqual(tab.page.evaluate(contrast)["weak"], [])
                 self.assertLessEqual(tab.page.evaluate("document.documentElement.scrollWidth"), viewport["width"])
                 self.assertNotRegex(tab("body").aria_snapshot(), r'- (button|checkbox|textbox|listbox|dialog)(?! ")')
+
+
+class Firefox(unittest.TestCase):
+    def test_logs_give_a_report_whose_evidence_opens_the_viewer(self):
+        tab = Tab(self.enterContext(firefox()))
+        tab("#files").set_input_files(THREE_LOGS)
+        expect(tab("#diagnosis-1 .field-rule")).to_contain_text("tls-peer-certificate-untrusted")
+        tab("#report .proof mark").first.click()
+        expect(tab.selected().locator("mark")).to_contain_text(DECISIVE_TEXT)
+        self.assertEqual(tab.errors, [])
 
 
 unittest.main(verbosity=2)

@@ -6,6 +6,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_diagnosis::check::node_files::StatusInput;
 use galera_rca_diagnosis::follow::event::FollowEvent;
 use galera_rca_diagnosis::follow::tracker::{IncidentTracker, TrackerInput};
+use galera_rca_document::invocation::Invocation;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_model::log::Log;
@@ -72,6 +73,14 @@ impl Replay {
             self.analysis = None;
         }
         self.wait(1);
+    }
+
+    /// Stops the follower, appends lines to a log, and starts it again from its saved state.
+    pub(crate) fn restart_after(&mut self, node: &str, lines: &str) {
+        self.tracker = restarted(&self.tracker);
+        self.session.feed(node, lines.as_bytes());
+        self.now = lines.lines().filter_map(time_of).fold(self.now, NaiveDateTime::max);
+        self.analysis = None;
     }
 
     /// Supplies the status snapshots of a node, as a poll of `--live` does.
@@ -141,11 +150,16 @@ impl Replay {
     }
 }
 
+/// Returns the tracker that the next run would read from the state file.
+pub(crate) fn restarted(tracker: &IncidentTracker) -> IncidentTracker {
+    serde_json::from_value(serde_json::to_value(tracker).expect("JSON")).expect("a saved tracker")
+}
+
 /// Returns the text of one event, on 80 columns.
 pub(crate) fn text_of(event: &FollowEvent) -> String {
     let mut text = Vec::new();
-    galera_rca_report::follow::write(&mut text, event, TextOptions { width: 80, color: false }, false)
-        .expect("in memory");
+    let options = TextOptions { width: 80, color: false };
+    galera_rca_report::follow::write(&mut text, event, &Invocation::default(), options, false).expect("in memory");
     String::from_utf8(text).expect("UTF-8")
 }
 

@@ -7,6 +7,9 @@
 # How long to wait for a node, which includes its state transfer.
 galera_patience: 10m
 
+# The check before a restart. Add --ignore for the reasons that you have reviewed. The plays ask each member themselves.
+galera_gate: galera-rca check --before-restart --wait {{ galera_patience }} --ignore members-not-asked
+
 # The directory on the control host that has ca.pem, HOST/cert.pem and HOST/key.pem.
 galera_tls_source: "{{ playbook_dir }}/files"
 

@@ -1,12 +1,4 @@
 # Installs the certificate and the key of a node. It never replaces a CA file, so it refuses a certificate from another CA.
-- name: Check the certificate against its key and its CA
-  ansible.builtin.command:
-    cmd: galera-rca check --brief --ca ca.pem --cert {{ inventory_hostname }}/cert.pem --key {{ inventory_hostname }}/key.pem
-    chdir: "{{ galera_tls_source }}"
-  delegate_to: localhost
-  become: false
-  changed_when: false
-
 - name: Create the directory
   ansible.builtin.file:
     path: "{{ galera_ca | dirname }}"

@@ -1,6 +1,7 @@
-# Fails unless this node can be restarted.
+# Fails unless this node can be restarted. Each member reports its own state, so no log has to show it.
 - name: Wait until this node can be restarted
-  ansible.builtin.command: galera-rca check --before-restart --wait {{ galera_patience }} {{ gate_options | default('') }}
+  ansible.builtin.command: "{{ galera_gate }} {{ gate_options | default('') }}"
+  register: own_answer
   changed_when: false
 
 - name: Find out whether this server runs
@@ -9,10 +10,20 @@
   changed_when: false
   failed_when: false
 
-# Only the other members can see that they reach each other through this node, or were desynced before it started.
 - name: Ask the other members too
-  ansible.builtin.command: galera-rca check --before-restart --wait {{ galera_patience }} {{ gate_options | default('') }}
+  ansible.builtin.command: "{{ galera_gate }} {{ gate_options | default('') }}"
   delegate_to: "{{ item }}"
   loop: "{{ groups.galera | difference([inventory_hostname]) }}"
+  register: other_answers
   when: is_active.rc == 0
   changed_when: false
+
+- name: Check that another member can take the clients
+  ansible.builtin.assert:
+    that: "'[no-clients]' in own_answer.stdout or answers | reject('search', limits) | list | length > 0"
+    fail_msg: "No other member can take the clients of {{ inventory_hostname }}: {{ answers | join(' ') }}"
+    quiet: true
+  vars:
+    answers: "{{ other_answers.results | map(attribute='stdout') | list }}"
+    limits: "{{ 'no-clients' if '[no-writes]' in own_answer.stdout else 'no-clients|no-writes' }}"
+  when: is_active.rc == 0

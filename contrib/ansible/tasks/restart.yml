@@ -5,5 +5,5 @@
 
 # systemd reports the start while the node still applies its IST.
 - name: Wait until the cluster is whole again
-  ansible.builtin.command: galera-rca check --before-restart --wait {{ galera_patience }} {{ gate_options | default('') }}
+  ansible.builtin.command: "{{ galera_gate }} {{ gate_options | default('') }}"
   changed_when: false

@@ -42,7 +42,6 @@ mod search;
 mod source;
 #[cfg(not(target_family = "wasm"))]
 pub mod tail;
-mod utf16;
 
 pub use archive::{is_archive, is_archive_entry, uncached_entry_position};
 pub use chunk::{Chunk, ChunkLimits, ChunkReader, TruncatedLine};

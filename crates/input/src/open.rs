@@ -9,10 +9,12 @@ use std::path::{Path, PathBuf};
 
 use galera_rca_node::kind::{self, BYTE_ORDER_MARK, MAX_SMALL_FILE_BYTES};
 
+use encoding_rs::{UTF_16BE, UTF_16LE};
+use encoding_rs_io::DecodeReaderBytesBuilder;
+
 use super::content::{self, CompressionFormat, NonTextContent};
 use super::problem::{InputProblem, STDIN, SourceError};
 use super::reverse_search::read_bytes_at;
-use super::utf16::Utf16Decoder;
 use super::{archive, decoder};
 
 /// Number of bytes inspected to distinguish text from other content.
@@ -155,7 +157,7 @@ pub(super) fn open_stream(
         None => (head, rest),
         Some(is_little_endian) => {
             let mut utf8: Box<dyn Read + Send> =
-                Box::new(Utf16Decoder::new(HeadReplayReader { head, head_offset: 0, rest }, is_little_endian));
+                Box::new(decode_utf16(HeadReplayReader { head, head_offset: 0, rest }, is_little_endian));
             (StreamHead::read(&mut utf8), utf8)
         }
     };
@@ -187,7 +189,7 @@ pub(super) fn open_live_stream(mut raw: Box<dyn Read + Send>) -> io::Result<Box<
     let stream = Box::new(io::Cursor::new(first).chain(raw));
     match (compression, utf16_order) {
         (CompressionFormat::Plain, None) => Ok(stream),
-        (CompressionFormat::Plain, Some(is_little_endian)) => Ok(Box::new(Utf16Decoder::new(stream, is_little_endian))),
+        (CompressionFormat::Plain, Some(is_little_endian)) => Ok(Box::new(decode_utf16(stream, is_little_endian))),
         _ => decoder::decode(compression, stream),
     }
 }
@@ -264,6 +266,12 @@ impl Read for HeadReplayReader {
 /// Returns whether `path` can be read only once, like standard input or a named pipe.
 pub fn is_stream(path: &Path) -> bool {
     path == Path::new(STDIN) || path.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
+}
+
+/// Converts UTF-16, as PowerShell's `>` writes it, to UTF-8 without its byte order mark. Invalid code units become U+FFFD.
+fn decode_utf16<R: Read>(stream: R, is_little_endian: bool) -> impl Read + use<R> {
+    let encoding = if is_little_endian { UTF_16LE } else { UTF_16BE };
+    DecodeReaderBytesBuilder::new().encoding(Some(encoding)).strip_bom(true).build(stream)
 }
 
 #[cfg(test)]

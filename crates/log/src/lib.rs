@@ -38,3 +38,4 @@ pub mod quotation;
 mod replay;
 pub mod spill;
 mod statement_lines;
+pub mod stored_format;

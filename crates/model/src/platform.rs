@@ -71,7 +71,7 @@ pub fn assign_platforms(
             None if hosts.has_unknown_supervisor(log) => {
                 Some(Platform { manager: Some(Manager::Unknown), is_assumed: false, ..inferred })
             }
-            None if let Some(peer) = of_peers.filter(|_| inferred.is_assumed) => {
+            None if let Some(peer) = of_peers.filter(|_| !inferred.logs_to_journal && !hosts.has_examined(log)) => {
                 let (manager, namespace, resource) = (peer.manager, peer.namespace.clone(), peer.resource.clone());
                 Some(Platform { manager, namespace, resource, ..infer_platform(log, Some(peer.supervisor)) })
             }
@@ -122,6 +122,11 @@ impl<'a> HostEvidence<'a> {
             processes().next().is_some() && processes().all(|(_, process)| !process.is_in_server_unit());
         self.unused_units.contains(&log.name())
             && (log.facts.get(LogFact::StartScriptLines).is_some() || do_peers_lack_units)
+    }
+
+    /// Returns whether `collect` has looked at the host of the node of `log`.
+    fn has_examined(&self, log: &Log) -> bool {
+        self.supervisions.iter().any(|(node, _)| *node == log.name())
     }
 }
 

@@ -7,6 +7,7 @@
 use chrono::NaiveDate;
 use galera_rca_log::decode::decode_to_text;
 use galera_rca_log::parse::line_prefix::{Producer, has_usual_prefix, parse_line_prefix};
+use galera_rca_log::stored_format::check_version;
 use memchr::memmem;
 
 use super::activity::contains_sessions;
@@ -18,6 +19,9 @@ use super::supervision::SUPERVISION_FILE;
 
 /// Suffix of a directory whose files all belong to one server, as written by `collect` and `redact`.
 pub const NODE_DIR_SUFFIX: &str = ".node";
+
+/// The file in a node directory that states the version of the archive's format, and its content.
+pub const FORMAT_FILE: (&str, &str) = ("format.txt", "# galera-rca archive 1\n");
 
 /// The file in a node directory that lists what could not be collected.
 pub const NOT_COLLECTED_FILE: &str = "not-collected.txt";
@@ -36,7 +40,7 @@ pub const COMMANDS_FILE: &str = "commands.txt";
 
 /// Space-separated words that occur in paths on every machine, and so identify neither a node nor a customer.
 const GENERIC_PATH_WORDS: &str = "archive backup bitnami ca cert certs client clients cnf commands conf config containers current d dat data \
-    database datadir err error errors etc files galera grastate gvwstate gz healthcheck hostname innobackup journal json kern kernel kolla lib local log \
+    database datadir err error errors etc files format galera grastate gvwstate gz healthcheck hostname innobackup journal json kern kernel kolla lib local log \
     logs mariabackup mariadb mariadbd messages move my mysql mysqld mysqldump namespaces opt out pem percona pods \
     prepare previous pxc safe server sos ssl sst status stderr stdout strings supervisor syslog tailed tls txt unit usr var wsrep xz zst";
 
@@ -141,6 +145,8 @@ pub fn classify_entry(name: &str, head: &[u8]) -> Option<FileKind> {
     let file = strip_pt_stalk_prefix(split_path(name).1);
     let is_collected = node_dir(name).1 == Grouping::Server;
     match extension(file) {
+        // The reader of such a file says that it cannot be used.
+        _ if check_version(head).is_err() => Some(FileKind::HostInfo),
         _ if file == "hostname" => Some(FileKind::HostName),
         _ if file == NOT_COLLECTED_FILE && is_collected => Some(FileKind::NotCollected),
         _ if file == UNIT_FILE && is_collected => Some(FileKind::Unit),

@@ -3,6 +3,7 @@
 //! All text in these types comes from the host and is untrusted. The names of the fields and variants are part of the
 //! archive format, so a new field needs `#[serde(default)]`.
 
+use galera_rca_log::stored_format::check_version;
 use serde::{Deserialize, Serialize};
 
 use crate::container::DescriptionLine;
@@ -12,6 +13,16 @@ pub const RECOVERY_UNIT: &str = "mariadb-recover.service";
 
 /// The name of the file in a node directory.
 pub const SUPERVISION_FILE: &str = "supervisor.json";
+
+/// The name and the version of the format of that file.
+const SCHEMA: &str = "galera-rca/supervisor/1";
+
+#[derive(Serialize)]
+struct SupervisionFile<'a> {
+    schema: &'static str,
+    #[serde(flatten)]
+    content: &'a Supervision,
+}
 
 /// The server process of a host, and the cluster manager's resource for it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -107,13 +118,14 @@ impl Supervision {
 
     /// Parses `text`, the content of the file `input`. Returns `None` if it has another format.
     pub fn parse(input: &str, text: &str) -> Option<Self> {
+        check_version(text.as_bytes()).ok()?;
         Some(Self { source: (input.to_owned(), text.to_owned()), ..serde_json::from_str(text).ok()? })
     }
 
     /// Returns the text of the file, with one value on each line.
     pub fn to_json(&self) -> String {
         // Serialization fails only for maps with keys that are not strings, and these types have no maps.
-        serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
+        serde_json::to_string_pretty(&SupervisionFile { schema: SCHEMA, content: self }).unwrap_or_default() + "\n"
     }
 
     /// Returns the first line of the file that has `value`, or else its first line.

@@ -8,6 +8,8 @@ const fragment = () => new URLSearchParams(location.hash.slice(1));
 const isViewerUrl = () => fragment().has("log");
 const initialTitle = document.title;
 let inputFiles = new InputFiles(), engine, viewer, reports = [], isExample = false;
+/** The inputs of the report that was shown before the running analysis began, as `[inputFiles, isExample]`, or null. */
+let earlierInputs = null;
 /** A promise while the `history.back()` of `closeViewer` is in progress, otherwise null. */
 let pendingBack = null;
 
@@ -29,7 +31,8 @@ function showError(text) {
 /** Shows one of the screens `start`, `busy` and `report`. */
 function showScreen(screen) {
   for (const id of ["start", "busy", "report"]) byId(id).hidden = id !== screen;
-  byId("actions").hidden = screen !== "report";
+  byId("actions").hidden = byId("inputs").hidden = screen !== "report";
+  byId("explained").hidden = true;
   hideViewer();
   showError("");
 }
@@ -37,31 +40,62 @@ function showScreen(screen) {
 function reset() {
   engine?.stop();
   hideViewer();
-  pendingBack = null;
+  pendingBack = earlierInputs = null;
+  byId("pasted").value = "";
   [inputFiles, engine, viewer, reports, isExample, document.title] = [new InputFiles(), null, null, [], false, initialTitle];
-  for (const id of ["report", "panes", "meant", "answer"]) byId(id).replaceChildren();
+  for (const id of ["report", "panes", "meant", "answer", "explanation", "input-list"]) byId(id).replaceChildren();
   history.replaceState(null, "", "#");
   byId("awaited").hidden = true;
   showScreen("start");
   byId("choose-files").focus();
 }
 
-/** Adds groups of `[path, Blob]` pairs to the input files, and analyzes all input files. */
-async function analyze(groups, areExample = false) {
+/** Adds groups of `[path, Blob]` pairs to the input files, and analyzes all input files. They replace the example. */
+async function addInputs(groups) {
   if (!groups.flat().length) return showError("No files were found. Select the error logs of your nodes.");
   if (isExample) reset();
-  groups.forEach((pairs) => inputFiles.add(pairs));
+  const note = inputFiles.paths.length ? "The new logs are analyzed together with the earlier ones." : "";
+  await analyze(inputFiles.with(groups), { note });
+}
+
+function removeInput(path) {
+  const rest = inputFiles.without(path);
+  return rest.paths.length ? analyze(rest, { areExample: isExample }) : reset();
+}
+
+/** Ends the running analysis, and returns to the report that was shown before it, if there was one. */
+async function returnToEarlierInputs() {
+  if (!earlierInputs) return reset();
+  const [inputs, areExample] = earlierInputs;
+  earlierInputs = null;
+  await analyze(inputs, { areExample, note: "The analysis did not finish, so these are the earlier inputs." });
+}
+
+function showInputs(note) {
+  byId("inputs-label").textContent = isExample ? "Example" : "Inputs";
+  byId("inputs-note").textContent = isExample ? "These logs are from a test cluster. Your own will replace them." : note;
+  byId("input-list").replaceChildren(...inputFiles.paths.map((path) => {
+    const name = path.replace(/[\p{Cc}\p{Cf}]/gu, "\ufffd");
+    return element("li", {}, name, element("button", { type: "button", ariaLabel: `Remove ${name}`, onclick: () => removeInput(path) }, "×"));
+  }));
+}
+
+/** Analyzes `inputs`, which replace the input files, and shows the report. `note` follows the list of the inputs. */
+async function analyze(inputs, { areExample = false, note = "" }) {
+  if (reports.length) earlierInputs = [inputFiles, isExample];
   engine?.stop();
-  [engine, viewer, reports, isExample] = [new Engine(inputFiles.files, progressReporter(inputFiles.files)), null, [], areExample];
+  [inputFiles, engine, viewer, reports, isExample] = [inputs, new Engine(inputs.files, progressReporter(inputs.files)), null, [], areExample];
   showScreen("busy");
   byId("stop").focus();
   try {
     const today = new Date().toISOString().slice(0, 10);
     reports = await engine.request("judge", { paths: inputFiles.paths, today });
   } catch (error) {
-    reset();
+    await returnToEarlierInputs();
     throw error;
   }
+  earlierInputs = null;
+  showInputs(note);
   byId("cluster").replaceChildren(...reports.map(({ name }, index) => new Option(`Cluster ${index + 1} of ${reports.length}: ${name}`)));
   byId("cluster").hidden = reports.length < 2;
   showReport();
@@ -168,16 +202,23 @@ async function route() {
 
 async function analyzeExample() {
   const logs = Object.entries(await gunzipped("example-logs").json());
-  await analyze(logs.map(([name, text]) => [[name, new Blob([text])]]), true);
+  await analyze(new InputFiles().with(logs.map(([name, text]) => [[name, new Blob([text])]])), { areExample: true });
 }
 
 async function handleText(text) {
   if (!text.trim()) return showError("The text is empty. Paste a message or part of a log.");
-  if (reports.length || text.trim().split("\n", MAX_MESSAGE_LINES + 1).length > MAX_MESSAGE_LINES) return analyze([[["pasted.log", new Blob([text])]]]);
+  if (text.trim().split("\n", MAX_MESSAGE_LINES + 1).length > MAX_MESSAGE_LINES) return addInputs([[["pasted.log", new Blob([text])]]]);
+  engine ??= new Engine(new Map());
+  const explanation = await engine.request("explain", { text: text.slice(0, 1 << 20) });
+  if (reports.length) {
+    if (byId("viewer").open) closeViewer();
+    showExplanation(byId("explanation"), explanation);
+    byId("explained").hidden = false;
+    return byId("explained").focus();
+  }
   showError("");
   byId("pasted").value = text;
-  engine ??= new Engine(new Map());
-  showExplanation(byId("answer"), await engine.request("explain", { text: text.slice(0, 1 << 20) }));
+  showExplanation(byId("answer"), explanation);
   byId("answer").focus({ preventScroll: true });
   byId("paste").scrollIntoView();
 }
@@ -205,7 +246,7 @@ async function handleTransfer(event, transfer) {
   const hasFiles = transfer.types.includes("Files");
   if (!hasFiles && event.target.matches?.("textarea, input")) return;
   event.preventDefault();
-  await (hasFiles ? analyze(await droppedFiles(transfer)) : handleText(transfer.getData("text")));
+  await (hasFiles ? addInputs(await droppedFiles(transfer)) : handleText(transfer.getData("text")));
 }
 
 function closeExplanation() {
@@ -215,12 +256,14 @@ function closeExplanation() {
 
 for (const kind of ["files", "folder"]) {
   byId(`choose-${kind}`).onclick = () => byId(kind).click();
-  byId(kind).onchange = ({ target }) => { analyze(chosenFiles(target)); target.value = ""; };
+  byId(kind).onchange = ({ target }) => { addInputs(chosenFiles(target)); target.value = ""; };
 }
 for (const button of document.querySelectorAll("[data-ending]")) button.onclick = () => download(button.dataset.ending);
 byId("add").onclick = () => byId("files").click();
 byId("try").onclick = analyzeExample;
-byId("stop").onclick = byId("anew").onclick = reset;
+byId("stop").onclick = returnToEarlierInputs;
+byId("anew").onclick = reset;
+byId("dismiss").onclick = () => { byId("explained").hidden = true; };
 byId("take").onclick = () => handleText(byId("pasted").value);
 byId("pasted").onkeydown = (event) => { if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) byId("take").click(); };
 byId("cluster").onchange = showReport;

@@ -39,8 +39,21 @@ class InputFiles {
   files = new Map();
   paths = [];
 
+  /** Returns these inputs together with groups of pairs. */
+  with(groups) {
+    const inputs = Object.assign(new InputFiles(), { files: new Map(this.files), paths: [...this.paths] });
+    groups.forEach((pairs) => inputs.#add(pairs));
+    return inputs;
+  }
+
+  /** Returns these inputs without one top-level path. */
+  without(removed) {
+    const files = new Map([...this.files].filter(([path]) => path !== removed && !path.startsWith(`${removed}/`)));
+    return Object.assign(new InputFiles(), { files, paths: this.paths.filter((path) => path !== removed) });
+  }
+
   /** Adds one file or directory. Logs of different nodes may share a name, so a duplicate gets its own directory. */
-  add(pairs) {
+  #add(pairs) {
     if (!pairs.length) return;
     const top = pairs[0][0].split("/")[0];
     const isTaken = (name) => name === "-" || this.paths.some((path) => path.split("/")[0] === name);

@@ -194,6 +194,15 @@ impl FixOutline {
         self.pause.as_ref().and_then(|pause| self.items.get(..pause.after)).unwrap_or(&self.items)
     }
 
+    /// Returns the [`Self::first_items`] up to the end of the first step that is more than a check.
+    pub fn first_step(&self) -> &[OutlineItem] {
+        let items = self.first_items();
+        let is_work = |item: &OutlineItem| !matches!(item.action, Action::Protect | Action::Inspect);
+        let Some(first) = items.iter().position(is_work) else { return items };
+        let is_same_step = |item: &&OutlineItem| item.number == items[first].number;
+        &items[..first + items[first..].iter().take_while(is_same_step).count()]
+    }
+
     /// Works like [`Self::numbered`] for some consecutive `items`.
     pub fn number<'a>(&self, items: &'a [OutlineItem]) -> impl Iterator<Item = (String, &'a [OutlineItem])> {
         let steps = items.chunk_by(|left, right| left.number == right.number && left.number > 0);

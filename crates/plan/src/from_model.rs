@@ -325,7 +325,7 @@ impl ClusterState {
         states.sort_by_key(|(node, _)| node.name);
 
         let is_synced = |node: &NodeHistory<'_>| node.present_state() == Some(OperationalState::Synced);
-        let transfers = if model.nodes().all(is_synced) { Vec::new() } else { model.transfers() };
+        let transfers = if model.nodes().all(is_synced) { Vec::new() } else { model.transfers(ClusterId::MAIN) };
         let has_serving_node = states.iter().any(|(_, present)| present.state.is_available());
         let was_last_seen_serving =
             states.iter().any(|(_, present)| present.last_state.unwrap_or(present.state).is_available());

@@ -7,6 +7,7 @@
 //! One problem can hide another, and one correction can fix two. Corrections are therefore applied one at a time, and
 //! the node is checked again after each.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_log::parse::sensitive::secret_kind;
@@ -81,12 +82,18 @@ impl OptionFilePatch {
     }
 }
 
-/// Returns the edit that repairs one finding of `node`, if its meaning is as certain as that of a patch.
-pub(crate) fn exact_change(node: &NodeConfig, check: &ConfigCheck, finding: &CheckFinding) -> Option<Change> {
+/// Returns the edit that repairs one finding of `node`, if its meaning is as certain as that of a patch. `problems` keeps
+/// the problems of `node` from one call to the next.
+pub(crate) fn exact_change(
+    node: &NodeConfig,
+    check: &ConfigCheck,
+    finding: &CheckFinding,
+    problems: &OnceCell<Problems>,
+) -> Option<Change> {
     check.applies?;
     let targets = GcacheTargets::default();
-    let problems = errors_and_warnings(node, targets);
-    let (mut corrected, mut remaining) = correct(node, check, finding, &problems, targets)?;
+    let problems = problems.get_or_init(|| errors_and_warnings(node, targets));
+    let (mut corrected, mut remaining) = correct(node, check, finding, problems, targets)?;
     let new_line = |corrected: &NodeConfig| {
         corrected.configuration.options.iter().find(|line| !node.configuration.options.contains(line)).cloned()
     };
@@ -126,7 +133,7 @@ pub fn build_patch(original: &NodeConfig, targets: GcacheTargets) -> Option<Opti
 }
 
 /// The errors and warnings of a node with their checks.
-type Problems = Vec<(&'static ConfigCheck, CheckFinding)>;
+pub(crate) type Problems = Vec<(&'static ConfigCheck, CheckFinding)>;
 
 /// Applies the first correction that is safe, and returns the corrected node with its remaining problems.
 fn next_correction(node: &NodeConfig, problems: &Problems, targets: GcacheTargets) -> Option<(NodeConfig, Problems)> {

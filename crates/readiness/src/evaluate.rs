@@ -147,7 +147,8 @@ impl Obstacle {
         }
         let is_serving = |id: &NodeId| model.nodes().any(|node| node.id() == *id && model.has_joined_cluster(node));
         let keeps_out = Vec::from_iter(finding.keeps_out.iter().filter(|id| !is_serving(id)).cloned());
-        let awaits_join = repair.takes_effect == TakesEffect::AtNextStart || blocks != Stage::Start;
+        let awaits_join =
+            repair.takes_effect == TakesEffect::AtNextStart || blocks != Stage::Start || finding.awaits_start;
         // A bad path slows or stops the members that use it.
         let harms_members = check.tags.contains(&Tag::NetworkFault);
         let is_latent = awaits_join && !harms_members && keeps_out.is_empty() && finding.node.iter().all(is_serving);

@@ -59,6 +59,8 @@ pub struct CheckFinding {
     pub needs_decision: bool,
     /// Whether the problem keeps the server from running at all, so that it explains what the peers log about the node.
     pub prevents_start: bool,
+    /// Whether a running server does not notice the problem, although its repair needs no restart.
+    pub awaits_start: bool,
     /// The first error of a failed operation, if the problem has caused it, and the cluster time at which that operation began.
     pub first_error: Option<(CitedFileLine, NaiveDateTime)>,
 }

@@ -3,6 +3,7 @@
 //! For example, nothing about Galera is checked while `wsrep_on` is missing, and a new SST method needs other programs.
 
 use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use galera_rca_node::configuration::load::OptionLine;
@@ -102,13 +103,14 @@ fn update_known(known: &mut [CheckFinding], finding: &CheckFinding) -> bool {
 
 /// Gives each obstacle the edit that removes it, if that is certain.
 pub(crate) fn add_exact_changes(findings: &mut [CheckFinding], nodes: &[NodeConfig]) {
+    let problems = vec![OnceCell::new(); nodes.len()];
     for index in 0..findings.len() {
         let finding = &findings[index];
-        let node = nodes.iter().find(|node| finding.node.single() == Some(&node.id()));
+        let node = nodes.iter().zip(&problems).find(|(node, _)| finding.node.single() == Some(&node.id()));
         let check = config_check(finding.check_id).filter(|check| check.fails.is_some() && finding.change.is_none());
-        let Some((node, check)) = node.zip(check) else { continue };
+        let Some(((node, problems), check)) = node.zip(check) else { continue };
         let from_peers = || value_of_peers(node, check.copies.as_deref()?, nodes, findings);
-        findings[index].change = exact_change(node, check, finding).or_else(from_peers);
+        findings[index].change = exact_change(node, check, finding, problems).or_else(from_peers);
     }
 }
 

@@ -9,12 +9,14 @@ use galera_rca_diagnosis::follow::event::{
     Change, FollowEvent, FollowSummary, Impact, IncidentDetails, IncidentEvent, IncidentStatus, Resolution,
 };
 use galera_rca_diagnosis::follow::state::FollowedNode;
+use galera_rca_document::data::DataAnswer;
 use galera_rca_document::headline::VerdictLabel;
+use galera_rca_document::invocation::{Inputs, Invocation};
 use galera_rca_document::node_id::NodeId;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::state::OperationalState;
-use galera_rca_plan::WayOut;
+use galera_rca_plan::{FixOutline, WayOut};
 use textwrap::core::display_width;
 
 use super::html::labels::count_with_noun;
@@ -27,11 +29,18 @@ const UNLOGGED_END: &str = "The end of this cannot be seen in the log. The incid
 
 /// Writes one event as terminal text. An incident gets a block when it opens or gets worse.
 /// Everything else is one line. It is wrapped only if `is_terminal` is set, so that it can be searched for in a file.
+/// `invocation` names the followed logs in the command for the whole plan.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
-pub fn write(out: &mut dyn Write, event: &FollowEvent, options: TextOptions, is_terminal: bool) -> io::Result<()> {
-    let mut page = EventWriter { text: TextWriter { out, options }, is_terminal };
+pub fn write(
+    out: &mut dyn Write,
+    event: &FollowEvent,
+    invocation: &Invocation,
+    options: TextOptions,
+    is_terminal: bool,
+) -> io::Result<()> {
+    let mut page = EventWriter { text: TextWriter { out, options }, invocation, is_terminal };
     let plain = Style::new();
     let green = AnsiColor::Green.on_default().bold();
 
@@ -66,6 +75,7 @@ pub fn write(out: &mut dyn Write, event: &FollowEvent, options: TextOptions, is_
 
 struct EventWriter<'a> {
     text: TextWriter<'a>,
+    invocation: &'a Invocation,
     is_terminal: bool,
 }
 
@@ -82,6 +92,7 @@ impl EventWriter<'_> {
     fn write_update(&mut self, event: &IncidentEvent) -> io::Result<()> {
         let status = &event.status;
         match event.change {
+            _ if event.is_routine => Ok(()),
             Some(Change::Worse) => self.write_incident(event, label_of(status), &event.news),
             Some(Change::NextStep) => {
                 let label = format!("UPDATED  #{}", status.number);
@@ -93,12 +104,9 @@ impl EventWriter<'_> {
 
     /// Writes the line with which an incident ends.
     fn write_resolution(&mut self, event: &IncidentEvent, style: Style) -> io::Result<()> {
-        let (label, summary) = match event.resolution {
-            Some(Resolution::Withdrawn) => ("WITHDRAWN", String::new()),
-            Some(Resolution::Unobserved) => ("CLOSED", String::new()),
-            _ => ("RESOLVED", summarize_end(&event.details)),
-        };
-
+        let label = resolution_label(event.resolution);
+        let summary =
+            if event.resolution == Some(Resolution::Over) { summarize_end(&event.details) } else { String::new() };
         let text = format!("{summary}{}. {}", event.status.title, event.news);
         self.write_event_line(event.at, style, &format!("{label}  #{}", event.status.number), text.trim_end())
     }
@@ -126,6 +134,13 @@ impl EventWriter<'_> {
         let has_effect = status.pages && !headline.is_empty();
         let (headline, cause) = if has_effect { (headline, &status.title) } else { (&*status.title, &status.cause) };
         let label = format!("{label}  #{}", status.number);
+        // It happened while `follow` was stopped, so there is nothing to check or to fix.
+        if status.effect == Impact::None && status.diagnoses.is_empty() {
+            let start =
+                status.from.map(|from| format!(" at {}", from.format_relative_to(event.at))).unwrap_or_default();
+            let text = format!("Began{start}, and is already over: {}", status.title);
+            return self.write_event_line(event.at, Style::new(), &label, &text);
+        }
         self.write_event_line(event.at, severity_style(status.severity), &label, headline)?;
 
         let place = details.evidence.first().map(|line| format!(" ({}:{})", line.input, line.line));
@@ -153,23 +168,28 @@ impl EventWriter<'_> {
             self.write_command("CHECK", &super::summary::introduce_success_check(check), &check.run)?;
         }
 
-        if let Some(fix) = &details.fix {
-            let mut label = "FIX";
-            for (number, items) in fix.numbered() {
-                let mut marker = number;
-                for (text, risk, item) in super::screen::describe_fix_step(items) {
-                    self.text.write_list_entry(std::mem::take(&mut label), &marker, &(text + &risk_suffix(risk)))?;
-                    self.text.write_verbatim("", &[&item.diff[..], &item.lines].concat().join("\n"))?;
-                    marker = " ".repeat(marker.len());
-                }
-            }
-            match &fix.way_out {
-                Some(way_out @ WayOut::Collect { run, .. }) => self.write_command("", way_out.lead_in(), run)?,
-                Some(way_out @ WayOut::Runbook) => self.write_command("", way_out.lead_in(), "galera-rca runbook")?,
-                None => {}
+        details.fix.as_ref().map_or(Ok(()), |fix| self.write_first_step(fix))
+    }
+
+    /// Writes the first step of FIX with its guards, and the command for the whole plan.
+    fn write_first_step(&mut self, fix: &FixOutline) -> io::Result<()> {
+        let mut label = "FIX";
+        for (mut marker, items) in fix.number(fix.first_step()) {
+            for (text, risk, item) in super::screen::describe_fix_step(items) {
+                self.text.write_list_entry(std::mem::take(&mut label), &marker, &(text + &risk_suffix(risk)))?;
+                self.text.write_verbatim("", &[&item.diff[..], &item.lines].concat().join("\n"))?;
+                marker = " ".repeat(marker.len());
             }
         }
-        Ok(())
+
+        match (&fix.way_out, &self.invocation.inputs) {
+            (None, _) if fix.first_step().len() == fix.items.len() => Ok(()),
+            (Some(WayOut::Collect { run, .. }), _) => self.write_command(label, "The whole plan:", run),
+            (_, Inputs::Piped(_)) => {
+                self.write_command(label, "For the whole plan, save the input to a FILE:", &self.invocation.runbook(""))
+            }
+            _ => self.write_command(label, "The whole plan:", &self.invocation.runbook("")),
+        }
     }
 
     /// Writes a command after its lead-in, on the same line if both fit.
@@ -188,6 +208,15 @@ fn label_of(status: &IncidentStatus) -> &'static str {
     if status.pages { VerdictLabel::Failure } else { VerdictLabel::Warning }.as_str()
 }
 
+/// Returns the word with which the end of an incident is announced.
+pub(crate) fn resolution_label(resolution: Option<Resolution>) -> &'static str {
+    match resolution {
+        Some(Resolution::Withdrawn) => "WITHDRAWN",
+        Some(Resolution::Unobserved) => "CLOSED",
+        Some(Resolution::Over) | None => "RESOLVED",
+    }
+}
+
 /// Summarizes an incident that is over, as in `Lasted 42s, no node in service for 30s, data: none lost. `. Returns an empty
 /// string if its lines are gone.
 fn summarize_end(details: &IncidentDetails) -> String {
@@ -196,7 +225,8 @@ fn summarize_end(details: &IncidentDetails) -> String {
         vec![format!("Lasted {}", details.seconds.map_or_else(|| "an unknown time".to_owned(), wording::seconds))];
     parts.extend(details.down_seconds.map(|seconds| format!("no node in service for {}", wording::seconds(seconds))));
     parts.extend(details.split_brain.then(|| "split brain".to_owned()));
-    format!("{}, data: {}. ", parts.join(", "), wording::data_answer(data))
+    parts.extend((data != DataAnswer::Unknown).then(|| format!("data: {}", wording::data_answer(data))));
+    format!("{}. ", parts.join(", "))
 }
 
 /// Formats one line with a node's state, seqno, cluster size and open incidents. The line is truncated to the terminal

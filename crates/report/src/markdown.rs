@@ -10,7 +10,7 @@ use regex::Regex;
 use super::command::{DOCUMENT_WIDTH, wrap_command};
 use super::labels::{diagnosis_label, risk_class_and_label, role_name, sentence_case};
 use super::sections::runbook::{ListedStep, StepList};
-use super::sections::{self, Block, Detail, Item, Section, SectionKind, Table};
+use super::sections::{self, Block, Detail, Item, QuotedLine, Section, SectionKind, Table};
 
 /// Matches inline code that touches no other backtick and cannot end a table cell, so that every tracker shows it literally.
 /// Its only angle brackets are those of pseudonyms.
@@ -100,7 +100,9 @@ fn format_item(item: &Item<'_>) -> String {
     match item {
         Item::Text(text) | Item::Lead(text) => escape_untrusted(text.trim()),
         Item::Entry(text) => format!("- {}", escape_untrusted(text)),
-        Item::Command(lines) | Item::Quotation(lines) => code_block(lines),
+        Item::PlanLink(text) => text.clone(),
+        Item::Command(lines) => code_block(lines),
+        Item::Quotation(lines) => code_block(&QuotedLine::join(lines)),
         Item::Step(Some(number), step, risk) => format!("{number}. {}{}", escape_untrusted(step), risk_suffix(*risk)),
         Item::Step(None, step, risk) => format!("{}{}", escape_untrusted(step), risk_suffix(*risk)),
         Item::Evidence(_, lines) => {

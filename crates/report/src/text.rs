@@ -16,7 +16,9 @@ use galera_rca_rules::schema::{Risk, Severity};
 use super::highlight::{HighlightedMessage, bold_marked_text};
 use super::labels::{diagnosis_label, risk_class_and_label};
 use super::sections::runbook::{ListedStep, StepList};
-use super::sections::{self, Block, Cell, CellKind, Detail, DiagnosisLabel, Item, Section, SectionKind, Table};
+use super::sections::{
+    self, Block, Cell, CellKind, Detail, DiagnosisLabel, Item, QuotedLine, Section, SectionKind, Table,
+};
 use super::terms::TermExplainer;
 use textwrap::core::Word;
 
@@ -188,7 +190,8 @@ impl SectionWriter<'_> {
             Item::Text(text) | Item::Entry(text) | Item::Lead(text) => text.clone(),
             Item::Step(Some(number), step, risk) => format!("{number}. {step}{}", risk_suffix(*risk)),
             Item::Step(None, step, risk) => format!("{step}{}", risk_suffix(*risk)),
-            Item::Quotation(line) => format!("| {line}"),
+            Item::Quotation(lines) => format!("| {}", QuotedLine::join(lines)),
+            Item::PlanLink(text) => text.clone(),
             Item::Sources(sources) => sources.join("; "),
             Item::Command(lines) => return self.page.write_verbatim(label, lines),
             Item::Evidence(_, lines) => return self.page.write_evidence(label, lines),

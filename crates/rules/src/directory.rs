@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use galera_rca_log::stored_format::check_version;
 use serde::Deserialize;
 
 use super::error::{RuleError, RuleFileError, excerpt};
@@ -174,6 +175,7 @@ struct RuleOverride {
 fn apply_overrides(rules: &mut BTreeMap<String, LoadedRule>, path: &Path) -> Result<(), RuleError> {
     let text = read_text(path)?;
     let invalid = |problem| RuleError::Invalid { path: path.to_path_buf(), problem };
+    check_version(text.as_bytes()).map_err(|error| invalid(RuleFileError::from(error)))?;
     let overrides: OverridesFile = toml::from_str(&text).map_err(|error| invalid(RuleFileError::from(error)))?;
     for (id, change) in overrides.rule {
         let Some(loaded) = rules.get_mut(&id) else {

@@ -8,24 +8,15 @@ pub struct ParseDurationError {
     pub text: String,
 }
 
-/// Parses a duration such as `90s`, `5m`, `3h`, `2d` or `2 hours` into seconds. A number without a unit is in seconds.
+/// Parses a duration such as `90s`, `5m`, `1h30m` or `2 days` into seconds. A number without a unit is in seconds.
 ///
 /// # Errors
-/// The text is malformed, negative or too large. The message lists the accepted forms.
+/// The text is malformed, negative, too large or no whole number of seconds. The message lists the accepted forms.
 pub fn parse_seconds(text: &str) -> Result<i64, ParseDurationError> {
     let text = text.trim();
-    let invalid = || ParseDurationError { text: text.to_owned() };
-    let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    let factor = match &text[digits.len()..] {
-        "" | "s" | "sec" | "secs" | "second" | "seconds" => 1,
-        "m" | "min" | "mins" | "minute" | "minutes" => 60,
-        "h" | "hour" | "hours" => 3_600,
-        "d" | "day" | "days" => 86_400,
-        "w" | "week" | "weeks" => 604_800,
-        _ => return Err(invalid()),
-    };
-    let number: i64 = digits.trim_end().parse().map_err(|_| invalid())?;
-    number.checked_mul(factor).filter(|seconds| *seconds >= 0).ok_or_else(invalid)
+    let with_units = || humantime::parse_duration(text).ok().filter(|duration| duration.subsec_nanos() == 0);
+    let seconds = text.parse().ok().or_else(|| Some(with_units()?.as_secs()));
+    seconds.and_then(|seconds| i64::try_from(seconds).ok()).ok_or_else(|| ParseDurationError { text: text.to_owned() })
 }
 
 /// Formats seconds as `14 s`, `3 min` or `5 h`, rounding down. Negative values become `0 s`.
@@ -47,6 +38,7 @@ mod tests {
         assert_eq!(parse_seconds("5m"), Ok(300));
         assert_eq!(parse_seconds("3h"), Ok(10_800));
         assert_eq!(parse_seconds("2d"), Ok(172_800));
+        assert_eq!(parse_seconds("1h30m"), Ok(5_400));
         assert_eq!(parse_seconds("7"), Ok(7));
         assert_eq!(parse_seconds("2 hours"), Ok(7_200));
     }
@@ -54,6 +46,7 @@ mod tests {
     #[test]
     fn invalid_durations_are_rejected() {
         assert!(parse_seconds("soon").is_err());
+        assert!(parse_seconds("500ms").is_err());
         assert!(parse_seconds("-3h").is_err());
         assert!(parse_seconds("9999999999999999d").is_err());
     }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use crate::duration::ParseDurationError;
 use crate::fragments::FragmentError;
 use crate::literal::{MIN_LITERAL_BYTES, PrefilterError};
+use galera_rca_log::stored_format::LaterVersion;
 
 /// An error from loading rules. The message includes the file, line and column if they are known.
 #[derive(Debug, thiserror::Error)]
@@ -37,6 +38,8 @@ pub enum RuleFileError {
     FieldFilter { error: PrefilterError, excerpt: String },
     #[error(transparent)]
     Duration(#[from] ParseDurationError),
+    #[error(transparent)]
+    Version(#[from] LaterVersion),
     #[error("a condition needs rule or event")]
     ConditionWithoutTarget,
     /// Another file in the same rules directory defines a rule with this id.

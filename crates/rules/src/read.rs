@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use galera_rca_log::stored_format::check_version;
 use serde::Deserialize;
 use toml::de::DeTable;
 
@@ -56,6 +57,7 @@ pub fn parse_rule(
 
 /// Parses a rule and expands its fragments. The id defaults to the file stem, and the area to the directory name.
 fn parse_and_expand(text: &str, path: &Path, fragments: &Fragments<'_>) -> Result<Rule, RuleFileError> {
+    check_version(text.as_bytes())?;
     let mut document = DeTable::parse(text)?;
     if let Err(error) = fragments.expand(document.get_mut()) {
         let excerpt = excerpt_at(text, error.offset);

@@ -14,7 +14,7 @@ use galera_rca_diagnosis::follow::observed::{ObservedIncident, observe};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::inputs::{AnalysisInputs, AnalysisOptions, Detail, ReadSummary};
 use galera_rca_diagnosis::pipeline::{self, PlanInputs};
-use galera_rca_diagnosis::restart::{Doubt, Objection};
+use galera_rca_diagnosis::restart::{Answer, Doubt, Restart};
 use galera_rca_document::assessment::Assessment;
 use galera_rca_document::left_out::LeftOutInput;
 use galera_rca_document::printable::{printable, sanitize};
@@ -310,18 +310,18 @@ impl ScannedInputs {
         self.run_pipeline(table, env, Detail::Brief, |_, model, nodes| self.cluster_state(model, nodes)).1
     }
 
-    /// Returns the objections to a restart of `node`. It can be restarted if there is none.
-    pub fn judge_restart(&self, table: &RuleTable, env: &dyn HostEnv, node: &NodeId) -> Vec<Objection> {
+    /// Decides whether the service or the host of `node` can be restarted.
+    pub fn judge_restart(&self, table: &RuleTable, env: &dyn HostEnv, node: &NodeId, restart: Restart) -> Answer {
         let env = DiscoveredFilesEnv { discovered: &self.discovered, fallback: env };
         let saved_positions = self.saved_positions();
         let mut model = ClusterModel::new(table, &self.logs, &saved_positions);
         let nodes = NodeEvidence::new(&self.node_files, &model, &env).before_restart(node);
 
-        let mut objections = pipeline::judge_restart(table, &mut model, &nodes, node, &self.options);
+        let mut answer = pipeline::judge_restart(table, &mut model, &nodes, (node, restart), &self.options);
         let unread =
             self.problems.iter().filter(|problem| self.prevents_verdict(problem) || problem.may_hide_evidence());
-        objections.extend(unread.map(|problem| Doubt::UnreadInput(problem.text.clone()).into()));
-        objections
+        answer.objections.extend(unread.map(|problem| Doubt::UnreadInput(problem.text.clone()).into()));
+        answer
     }
 
     /// Builds the document, and passes it to `query` with the model and the option files of the nodes.

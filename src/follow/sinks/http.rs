@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use chrono::{DateTime, Utc};
 use galera_rca_host::probe::port::resolve_host;
 use ureq::config::Config;
 use ureq::http::{HeaderMap, StatusCode, Uri};
@@ -34,7 +35,7 @@ impl SinkRequest {
 /// The parts of an HTTP response that decide whether and when to retry.
 pub(crate) struct SinkResponse {
     pub status: StatusCode,
-    /// The `Retry-After` header, if it is a number of seconds.
+    /// The delay that the `Retry-After` header asks for.
     pub retry_after: Option<Duration>,
     /// At most the first 16 KiB of the body.
     pub body: Vec<u8>,
@@ -88,12 +89,21 @@ impl SinkEndpoint {
         let request = self.headers.iter().fold(request, |request, (name, value)| request.header(name, value));
         let request = post.headers.iter().fold(request, |request, (name, value)| request.header(*name, value));
         let mut response = request.send(&post.body).map_err(describe_error)?;
-        let seconds = response.headers().get("retry-after").and_then(|value| value.to_str().ok()?.parse().ok());
+        let retry_after =
+            response.headers().get("retry-after").and_then(|value| parse_retry_after(value.to_str().ok()?));
         let mut body = Vec::new();
         // The status already shows whether the event was accepted, so a failure to read the body is ignored.
         let _ = response.body_mut().as_reader().take(16 << 10).read_to_end(&mut body);
-        Ok(SinkResponse { status: response.status(), retry_after: seconds.map(Duration::from_secs), body })
+        Ok(SinkResponse { status: response.status(), retry_after, body })
     }
+}
+
+/// Parses a number of seconds or a date. Returns `None` for any other text, and for a date in the past.
+fn parse_retry_after(value: &str) -> Option<Duration> {
+    if let Ok(seconds) = value.parse() {
+        return Some(Duration::from_secs(seconds));
+    }
+    DateTime::parse_from_rfc2822(value).ok()?.signed_duration_since(Utc::now()).to_std().ok()
 }
 
 /// Describes a transport error without revealing the URL.

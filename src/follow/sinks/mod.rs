@@ -1,4 +1,4 @@
-//! Delivers the events of the incidents that page to Alertmanager, webhooks and OTLP receivers.
+//! Delivers the events of the incidents that page to Alertmanager, webhooks, chats and OTLP receivers.
 //!
 //! Delivery uses a transactional outbox: events are queued, saved in the same file as the incidents that they describe,
 //! and only then sent. No event is lost if the program is killed. Only an event that was in flight is sent again, with
@@ -25,6 +25,9 @@ pub(crate) use options::SinkArgs;
 use options::SinkRedaction;
 use serde::{Deserialize, Serialize};
 use sink::Sink;
+
+/// For how long failed deliveries are retried when a run ends by itself.
+const LAST_RETRY_TIME: Duration = Duration::from_secs(10);
 
 /// The saved queues of all sinks. They are keyed by sink name, so that no URL is stored and a wrong URL can be
 /// corrected without losing events.
@@ -130,18 +133,22 @@ impl Sinks {
     }
 
     /// Keeps sending at shutdown, for a few seconds at most, and calls `save` after each change to the outbox. A
-    /// request in flight is awaited, because the next run would otherwise repeat it. `is_state_saved` selects whether
-    /// undelivered events are reported as kept or as lost.
-    pub(crate) fn drain(&mut self, is_state_saved: bool, mut save: impl FnMut(Outbox)) {
-        let send_deadline = Instant::now() + http::REQUEST_TIMEOUT / 2;
+    /// request in flight is awaited, because the next run would otherwise repeat it. So is a retry, while `may_retry`
+    /// holds. `is_state_saved` selects whether undelivered events are reported as kept or as lost.
+    pub(crate) fn drain(&mut self, is_state_saved: bool, may_retry: impl Fn() -> bool, mut save: impl FnMut(Outbox)) {
+        let started = Instant::now();
         loop {
+            let send_deadline = started + if may_retry() { LAST_RETRY_TIME } else { http::REQUEST_TIMEOUT / 2 };
             if self.receive_responses() {
                 save(self.outbox());
             }
             if Instant::now() < send_deadline {
                 self.send_due();
             }
-            if !self.sinks.iter().any(Sink::is_busy) || Instant::now() > send_deadline + http::REQUEST_TIMEOUT {
+            let awaits_retry = may_retry() && self.sinks.iter().any(|sink| sink.is_due_before(send_deadline));
+            if !(awaits_retry || self.sinks.iter().any(Sink::is_busy))
+                || Instant::now() > send_deadline + http::REQUEST_TIMEOUT
+            {
                 break;
             }
             std::thread::sleep(Duration::from_millis(5));

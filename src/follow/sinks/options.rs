@@ -22,11 +22,12 @@ pub(crate) struct SinkArgs {
     /// Send alerts to this Alertmanager.
     #[arg(long, value_name = "URL")]
     alertmanager: Vec<String>,
-    /// Post alerts to this webhook as signed JSON.
-    ///
-    /// Requests are signed according to the Standard Webhooks specification. Requires --webhook-secret-file.
+    /// Post alerts to this webhook.
     #[arg(long, value_name = "URL")]
     webhook: Vec<String>,
+    /// What a webhook receives.
+    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = WebhookFormat::Json)]
+    webhook_format: WebhookFormat,
     /// Send alerts to this OpenTelemetry (OTLP/HTTP) receiver.
     #[arg(long, value_name = "URL")]
     otlp: Vec<String>,
@@ -60,6 +61,14 @@ pub(crate) struct SinkArgs {
     pub queue_size: u16,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum WebhookFormat {
+    /// The event, signed according to Standard Webhooks. Requires --webhook-secret-file.
+    Json,
+    /// A message for Slack or Mattermost.
+    Text,
+}
+
 // The command line defaults to `Data`. `Default` is `Off` because it only describes an outbox that was never saved,
 // whose contents must not be assumed to be redacted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
@@ -83,10 +92,14 @@ impl SinkArgs {
     pub(crate) fn targets(&self) -> Result<Vec<(String, SinkProtocol, SinkEndpoint)>> {
         let key =
             self.webhook_secret_file.as_deref().map(read_signing_key).transpose().context("--webhook-secret-file")?;
-        // The protocol is `None` only for a webhook without a signing key, which is an error once a URL needs it.
+        // The lack of a signing key is an error only once a URL needs it.
+        let webhook = match self.webhook_format {
+            WebhookFormat::Json => key.map(|key| SinkProtocol::Webhook(Box::new(key))),
+            WebhookFormat::Text => Some(SinkProtocol::Chat),
+        };
         let kinds = [
             ("alertmanager", Some(SinkProtocol::Alertmanager), &self.alertmanager, &self.alertmanager_headers_file),
-            ("webhook", key.map(|key| SinkProtocol::Webhook(Box::new(key))), &self.webhook, &self.webhook_headers_file),
+            ("webhook", webhook, &self.webhook, &self.webhook_headers_file),
             ("otlp", Some(SinkProtocol::Otlp), &self.otlp, &self.otlp_headers_file),
         ];
         let mut targets = Vec::new();
@@ -95,7 +108,8 @@ impl SinkArgs {
                 file.as_deref().map(read_headers).transpose().with_context(|| format!("--{kind}-headers-file"))?;
             for (argument, number) in urls.iter().zip(1..) {
                 let protocol = protocol.clone().context(
-                    "--webhook requires --webhook-secret-file FILE; to create one, run: echo whsec_$(openssl rand -base64 32) > FILE",
+                    "--webhook requires --webhook-secret-file FILE; to create one, run: echo whsec_$(openssl rand -base64 32) > FILE; \
+                     for Slack or Mattermost, pass --webhook-format text instead",
                 )?;
                 let endpoint = parse_url(argument, protocol.path())
                     .and_then(|url| {

@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use galera_rca_report::sink::message::{AlertLabels, SinkMessage};
-use galera_rca_report::sink::{alertmanager, otlp};
+use galera_rca_report::sink::{alertmanager, chat, otlp};
 use ring::hmac;
 use serde_json::json;
 
@@ -15,6 +15,8 @@ pub(crate) enum SinkProtocol {
     Alertmanager,
     /// A Standard Webhooks receiver, with the key that signs each request.
     Webhook(Box<hmac::Key>),
+    /// An incoming webhook of Slack or Mattermost.
+    Chat,
     Otlp,
 }
 
@@ -32,7 +34,7 @@ impl SinkProtocol {
     pub(crate) fn path(&self) -> &'static str {
         match self {
             Self::Alertmanager => "/api/v2/alerts",
-            Self::Webhook(_) => "",
+            Self::Webhook(_) | Self::Chat => "",
             Self::Otlp => "/v1/logs",
         }
     }
@@ -43,6 +45,7 @@ impl SinkProtocol {
         match self {
             Self::Alertmanager => SinkRequest::json(&alertmanager::request_body(&[message], labels, now_ms)),
             Self::Otlp => SinkRequest::json(&otlp::request_body(message, labels)),
+            Self::Chat => SinkRequest::json(&chat::request_body(message, labels)),
             Self::Webhook(key) => {
                 let mut fields = message.fields();
                 if let Some(fields) = fields.as_object_mut() {

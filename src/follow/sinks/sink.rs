@@ -99,6 +99,11 @@ impl Sink {
         self.in_flight.is_some()
     }
 
+    /// Returns whether an event is waiting whose next attempt can begin before `deadline`.
+    pub(crate) fn is_due_before(&self, deadline: Instant) -> bool {
+        !self.queue.waiting.is_empty() && self.next_attempt.max(Instant::now()) < deadline
+    }
+
     /// Starts the next request, unless one is in flight or the retry delay has not passed.
     pub(crate) fn send_next(&mut self, labels: &AlertLabels) {
         if self.is_busy() || Instant::now() < self.next_attempt {

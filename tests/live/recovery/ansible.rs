@@ -8,9 +8,9 @@ use crate::support::repo_root;
 const STEPS: &[(&str, &str)] = &[
     ("install_playbooks; create_ca other-ca", ""),
     // The five mistakes, in the inputs of a play.
-    ("fail_three_times enable-tls.yml -e galera_provider_options=gcache.sise=16M", "gcache.sise"),
+    ("fail_three_times enable-tls.yml -e galera_provider_options=gcache.sise=16M; has_no_tls_files", "gcache.sise"),
+    ("fail_three_times enable-tls.yml -e galera_user=root; has_no_tls_files", "galera_user"),
     ("fail_three_times enable-tls.yml --skip-tags first-pass", "the cluster uses plaintext"),
-    ("fail_three_times enable-tls.yml -e galera_user=root", "server-key.pem"),
     ("play_under_writes enable-tls.yml; for host in $nodes; do requires_tls $host; done", ""),
     ("cp $playbooks/files/db{2,1}/key.pem; fail_three_times renew-certificates.yml", "key"),
     ("issue_files other-ca; fail_three_times renew-certificates.yml", "other-ca"),
@@ -41,6 +41,9 @@ const STEPS: &[(&str, &str)] = &[
          fail_three_times rolling-restart.yml; on_all 'cp /etc/mysql/ssl.good/server-*.pem /etc/mysql/ssl'",
         "other-ca",
     ),
+    ("enter_peers_read_only; fail_three_times rolling-restart.yml; leave_peers_read_only", "read_only=ON"),
+    // A play resumes with the node that is down, also if the logs have lost the last view.
+    ("stop db3; for host in db1 db2; do rotate_log $host; done; play rolling-restart.yml; check_cluster", ""),
     // Only new connections show that the members accept the renewed certificates.
     ("play_under_writes rolling-restart.yml; check_signals", ""),
 ];

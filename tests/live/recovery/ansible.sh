@@ -70,6 +70,7 @@ fail_three_times() {
 
 requires_tls() { sql "$1" 'SELECT @@wsrep_provider_options' | grep 'socket.ssl = YES' | grep -qv 'socket.dynamic = true'; }
 has_new_certificate() { cmp "$playbooks/files/$1/cert.pem" "$lab/$1/root/etc/mysql/ssl/server-cert.pem"; }
+has_no_tls_files() { on_all 'test ! -e /etc/mysql/ssl'; }
 process_ids() { local host; for host in $nodes; do server_process "$host"; done; }
 
 # on_all SCRIPT: makes the same change on every node, as a play without checks would.

@@ -7,7 +7,11 @@ options_dir=/etc/mysql/mariadb.conf.d
 # gate HOST [OPTION...]: prints the answer of the gate, and then its exit status.
 gate() {
     local status=0
-    as_admin "$1" "sudo galera-rca check --before-restart ${*:2}" || status=$?
+    case $1 in
+        all) as_admin desk "galera-rca check --before-restart db1 --ssh ${nodes// / --ssh } ${*:2}" ;;
+        as) as_admin db1 "sudo galera-rca check /root/new.cnf --as $options_dir/99-local.cnf" ;;
+        *) as_admin "$1" "sudo galera-rca check --before-restart ${*:2}" ;;
+    esac || status=$?
     echo "exit $status"
 }
 
@@ -68,11 +72,13 @@ restart_under_writes() {
 save_hosts() {
     local host
     for host in $nodes; do cp -a "$lab/$host/root/etc/mysql/tls" "$lab/$host/tls"; done
+    cp $lab/db1/root/etc/hosts $lab/hosts
 }
 
 # Removes the additional options and the firewalls, restores the TLS files that differ, and starts all servers.
 reset_hosts() {
     local host file target
+    cat $lab/hosts >$lab/db1/root/etc/hosts
     for host in $nodes; do
         rm -f "$lab/$host/root$options_dir/99-local.cnf"
         open_firewall "$host"
@@ -105,6 +111,62 @@ leave_no_weight() { sql db2 "SET GLOBAL wsrep_provider_options = 'pc.weight=1'";
 reject_queries() { local host; for host in db2 db3; do sql $host "SET GLOBAL wsrep_reject_queries = $1"; done; }
 enter_peers_reject_queries() { reject_queries ALL; as_admin desk "$collect -o all.tar.gz" || true; }
 leave_peers_reject_queries() { reject_queries NONE; }
+
+set_read_only() { local host; for host in db2 db3; do sql $host "SET GLOBAL read_only = $1"; done; }
+enter_peers_read_only() { set_read_only ON; }
+leave_peers_read_only() { set_read_only OFF; }
+enter_peer_without_network() { configure db2 'bind_address = 127.0.0.1'; restart_server db2; sql db3 'SET GLOBAL read_only = ON'; }
+leave_peer_without_network() { set_read_only OFF; stop db2; }
+
+restart_server() { on "$1" 'systemctl restart mariadb' && retry 120 is_synced "$1"; }
+enter_no_name_resolves() { printf '127.0.0.1 localhost\n127.0.1.1 db1\n' >$lab/db1/root/etc/hosts; }
+enter_stale_hosts_file() { stop db1; sed -i 's/\.12\b/.72/; s/\.13\b/.73/' $lab/db1/root/etc/hosts; on db1 'systemctl start mariadb' || true; }
+leave_stale_hosts_file() { cat $lab/hosts >$lab/db1/root/etc/hosts; retry 90 on db1 '! pgrep -x mariadbd'; }
+enter_all_traffic_dropped() { firewall db1 "ip saddr { $(address db2), $(address db3) } ip protocol tcp drop"; retry 60 has_size db2 2; sleep 3; }
+
+enable_binary_logs() { configure db1 $'log_bin = mysql-bin\nlog_slave_updates = 1'; restart_server db1; sql db1 'FLUSH BINARY LOGS'; }
+enter_binary_logs_removed() { enable_binary_logs; rm $lab/db1/data/mysql-bin.0*; }
+leave_binary_logs_removed() { stop db1; rm -f $lab/db1/data/mysql-bin.*; }
+enter_old_binary_log_removed() { enable_binary_logs; rm $lab/db1/data/mysql-bin.000001; }
+leave_old_binary_log_removed() { leave_binary_logs_removed; }
+
+enter_extra_port_taken() { on db1 'systemd-run -q --collect -u other socat TCP-LISTEN:3307 /dev/null'; configure db1 'extra_port = 3307'; }
+leave_extra_port_taken() { on db1 'systemctl stop other'; }
+enter_full_tmp() { on db1 'mount -t tmpfs -o size=1M tmpfs /tmp; cat /dev/zero >/tmp/filler 2>/dev/null' || true; }
+leave_full_tmp() { on db1 'umount /tmp'; }
+enter_library_removed() { on db1 'mv /usr/lib/*/liburing.so.2 /root'; }
+leave_library_removed() { on db1 'mv /root/liburing.so.2 /usr/lib/"$(uname -m)"-linux-gnu'; }
+
+enter_socket_unit() { on db1 'systemctl -q enable mariadb mariadb.socket'; }
+leave_socket_unit() { on db1 'systemctl -q disable --now mariadb.socket; systemctl -q disable mariadb'; }
+enter_booted_with_socket_unit() { enter_socket_unit; power_off db1; boot db1; retry 120 on db1 'systemctl -q is-failed mariadb.socket'; }
+leave_booted_with_socket_unit() { leave_socket_unit; on db1 'systemctl stop mariadb; systemctl reset-failed'; }
+enter_unit_disabled() { on db1 'systemctl -q disable mariadb'; }
+enter_ready_for_boot() { on db1 'systemctl -q enable mariadb nftables'; }
+leave_ready_for_boot() { on db1 'systemctl -q disable mariadb nftables'; }
+enter_saved_firewall() { enter_ready_for_boot; sed -i.old 's/hook input priority filter;/& policy drop;/' $lab/db1/root/etc/nftables.conf; }
+leave_saved_firewall() { leave_ready_for_boot; mv $lab/db1/root/etc/nftables.conf{.old,}; }
+
+enter_larger_buffer_pool() { configure db1 'innodb_buffer_pool_size = 256M'; }
+enter_huge_buffer_pool() { configure db1 'innodb_buffer_pool_size = 4T'; }
+enter_time_zone() { configure db1 'default_time_zone = +01:00'; }
+enter_unknown_time_zone() { configure db1 'default_time_zone = Europe/Atlantis'; }
+enter_installed_plugin() { configure db1 $'plugin_load_add = server_audit\nserver_audit_logging = ON'; }
+
+enter_named_time_zone() {
+    sql db1 "REPLACE INTO mysql.time_zone VALUES (1, 'N'); REPLACE INTO mysql.time_zone_name VALUES ('Etc/UTC', 1);
+             REPLACE INTO mysql.time_zone_transition_type VALUES (1, 0, 0, 0, 'UTC')"
+    configure db1 'default_time_zone = Etc/UTC'
+}
+leave_named_time_zone() {
+    configure db1; restart_server db1
+    sql db1 'DELETE FROM mysql.time_zone; DELETE FROM mysql.time_zone_name; DELETE FROM mysql.time_zone_transition_type'
+}
+
+new_file() { printf '[galera]\n%s\n' "$1" >$lab/db1/root/root/new.cnf; }
+enter_file_with_other_cluster_name() { new_file 'wsrep_cluster_name = other'; }
+enter_file_without_tls() { new_file 'wsrep_provider_options = gcache.size=32M'; }
+enter_file_with_harmless_option() { new_file 'max_connections = 500'; }
 
 enter_cluster_stopped() { stop db3; stop db2; stop db1; }
 leave_cluster_stopped() { on db1 galera_new_cluster; }
@@ -203,7 +265,8 @@ enter_other_ca_file() {
 enter_replaced_ca() { enter_foreign_certificate; cp $lab/other-ca.pem $lab/db1/root/etc/mysql/tls/ca.pem; }
 leave_replaced_ca() { restore_and_restart db1; }
 
-enter_rotated_log() { on db1 'journalctl --rotate; sleep 1; journalctl -q --vacuum-time=1s'; sql db2 'SET GLOBAL wsrep_desync = ON; SET GLOBAL wsrep_desync = OFF'; }
+rotate_log() { on "$1" 'journalctl --rotate; sleep 1; journalctl -q --vacuum-time=1s'; }
+enter_rotated_log() { rotate_log db1; sql db2 'SET GLOBAL wsrep_desync = ON; SET GLOBAL wsrep_desync = OFF'; }
 leave_rotated_log() { stop db1; }
 
 enter_two_nodes() {

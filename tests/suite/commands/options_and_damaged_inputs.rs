@@ -283,7 +283,14 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
 ];
 
 /// The command, the option and the reason for each combination that is not tested here.
-const SKIPPED_OPTIONS: [(&str, &str, &str); 6] = [
+const SKIPPED_OPTIONS: [(&str, &str, &str); 13] = [
+    ("check", "--ssh", "it needs hosts; live/recovery/restart.rs has them"),
+    ("check", "--ssh-config", "the same"),
+    ("check", "--reboot", "the same"),
+    ("compare", "--ssh", "it needs hosts; the merge scenarios of live/recovery have them"),
+    ("compare", "--ssh-config", "the same"),
+    ("compare", "--merge-from", "it needs two servers; live/merge.rs has them"),
+    ("compare", "--output", "the same"),
     ("check", "--wait", "it needs a server on this host; live/recovery/restart.rs has one"),
     ("rules lint", "--rules", "each run tries all examples, for seconds; rules.rs gives it wrong rules"),
     ("rules lint", "--verbose", "the same; `rules test` runs the same code"),

@@ -226,15 +226,17 @@ fn without_a_majority_the_versions_are_shown_and_the_user_chooses() {
     let third = texts(&[]).remove(2);
     let edits = [("1", "orders\t\tBASE TABLE ENGINE=InnoDB", "orders\t\tBASE TABLE ENGINE=MyISAM"), ("3", &*third, "")];
     let document = comparison(&edits).document();
-    let diagnosis = document.diagnoses.iter().find(|own| own.rule == "compare-definitions-differ").expect("a diagnosis");
+    let diagnosis =
+        document.diagnoses.iter().find(|own| own.rule == "compare-definitions-differ").expect("a diagnosis");
     assert!(diagnosis.cause.contains("ENGINE=MyISAM on node1; ENGINE=InnoDB on node2"), "{}", diagnosis.cause);
-    assert!(diagnosis.remedy.iter().all(|step| step.paste.is_empty() && step.text.contains("--keep")));
+    assert!(diagnosis.remedy.iter().all(|step| step.paste.is_empty() && step.step.contains("--keep")));
 }
 
 #[test]
 fn only_the_times_of_an_event_that_a_user_has_set_are_compared() {
     // Each value has the time, and the seconds since the creation and since the last change.
-    for (odd, expected) in [("2027-01-01 03:00:02,0,0", ""), ("2027-01-01 04:00:00,3600,3600", "programs-differ node3")] {
+    for (odd, expected) in [("2027-01-01 03:00:02,0,0", ""), ("2027-01-01 04:00:00,3600,3600", "programs-differ node3")]
+    {
         let [usual, odd] = ["2027-01-01 03:00:00,0,0", odd]
             .map(|value| format!("event time\tshop\tnightly\tSTARTS\t{value}\nevent status\t"));
         let document = comparison(&[("12", "event status\t", &usual), ("3", "event status\t", &odd)]).document();

@@ -6,8 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::path::Path;
 
-use chrono::NaiveDateTime;
+use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_diagnosis::follow::event::{FollowEvent, IncidentStatus, Resolution};
 use galera_rca_diagnosis::follow::tracker::IncidentTracker;
 use galera_rca_document::Document;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
@@ -17,8 +19,10 @@ use galera_rca_session::Session;
 use serde_json::{Value, json};
 
 use crate::support::analysis::scanner;
-use crate::support::incidents::is_input_selected;
-use crate::support::replay::tracker_input;
+use crate::support::chaos::Recording;
+use crate::support::incidents::{check_variations, is_input_selected, unpacked_evidence};
+use crate::support::replay::{restarted, tracker_input};
+use crate::support::seeded::SeededChoices;
 use crate::support::{Sandbox, read_sample, repo_root};
 
 const LINES_PER_CUT: usize = 10;
@@ -143,11 +147,16 @@ fn new_session(logs: &[SampleLog]) -> Session<'static> {
 
 /// Analyzes the logs up to `cut` in one pass. The details that are left out do not affect states or severities.
 fn read_in_session(logs: &[SampleLog], cut: &Cut) -> Document {
+    session_of(logs, cut).finish().document_without_details(&scanner().table)
+}
+
+/// Returns a session that has read the logs up to `cut` in one pass.
+fn session_of(logs: &[SampleLog], cut: &Cut) -> Session<'static> {
     let mut session = new_session(logs);
     for (log, length) in logs.iter().zip(cut) {
         session.feed(&log.path, &log.bytes[..*length]);
     }
-    session.finish().document_without_details(&scanner().table)
+    session
 }
 
 /// Does what `follow` does when new lines have arrived. Returns the `nodes` and `open` fields of the summary that it
@@ -249,4 +258,110 @@ fn commands_agree_on_each_complete_log() {
         comparisons.add(&log.path, &differences);
     }
     comparisons.assert_all_agree();
+}
+
+/// The number of times that new lines arrive during the replay of a labeled incident.
+const CUTS_PER_INCIDENT: usize = 16;
+
+/// Returns the uncompressed error logs below `directory`. Each is named after the first part of its path below `root`.
+fn error_logs(root: &Path, directory: &Path) -> Vec<SampleLog> {
+    let mut paths =
+        Vec::from_iter(fs::read_dir(directory).expect("a directory").map(|entry| entry.expect("an entry").path()));
+    paths.sort();
+    let mut logs = Vec::new();
+    for path in paths {
+        if path.is_dir() {
+            logs.extend(error_logs(root, &path));
+            continue;
+        }
+        let is_log = path.extension().is_some_and(|extension| extension == "log" || extension == "err");
+        let bytes = if is_log { fs::read(&path).expect("a log") } else { Vec::new() };
+        if memchr::memmem::find(&bytes, b"WSREP: ").is_some() {
+            let path = path.strip_prefix(root).expect("below the root").to_string_lossy().into_owned();
+            let node = path.split(['/', '.']).next().unwrap_or_default().to_owned();
+            logs.push(SampleLog { path, node, bytes });
+        }
+    }
+    logs
+}
+
+/// Returns whether `document` has the incident that ended with `status`, with the same title and the same root.
+fn has_same_root(document: &Document, status: &IncidentStatus) -> bool {
+    let mut same = document.incidents.iter().filter(|known| known.from == status.from && known.title == status.title);
+    same.any(|known| match document.root_cause_of(known) {
+        Some(root) => root.rule == status.rule,
+        None => known.cause.as_ref().is_none_or(|cause| *cause == status.cause),
+    })
+}
+
+/// Follows `logs` through about `cut_count` cuts at random lines, and restarts the follower at some of them if `restarts`
+/// is set. Panics if a resolution has another root than `incidents`, or if the end differs from `analyze`.
+fn assert_replay_agrees(logs: &[SampleLog], cut_count: usize, restarts: bool) {
+    let mut random = SeededChoices::new(logs.iter().map(|log| log.bytes.len() as u64).sum());
+    let mut all = cuts(logs);
+    let (last, total) = (all.pop().expect("a line"), all.len());
+    all.retain(|_| random.below(total) < cut_count);
+
+    let (mut session, mut tracker) = (new_session(logs), IncidentTracker::default());
+    let (mut previous, mut now) = (vec![0; logs.len()], NaiveDateTime::MIN);
+    for cut in all.into_iter().chain([last]) {
+        for (index, log) in logs.iter().enumerate() {
+            session.feed(&log.path, &log.bytes[previous[index]..cut[index]]);
+        }
+        if restarts && random.below(2) == 0 {
+            tracker = restarted(&tracker);
+        }
+
+        let inputs = session.snapshot();
+        let analysis = inputs.follow_analysis(&scanner().table, tracker.horizon());
+        let log_end = inputs.logs.iter().filter_map(Log::end_time).max();
+        now = now.max(log_end.unwrap_or_default());
+        let mut events = tracker.update(&tracker_input(&analysis, log_end, now));
+        now += TimeDelta::seconds(6);
+        events.extend(tracker.update(&tracker_input(&analysis, log_end, now)));
+
+        for event in events.iter().filter_map(FollowEvent::as_incident) {
+            // Without details, the logs no longer show the incident.
+            if event.resolution == Some(Resolution::Over) && event.details.data.is_some() {
+                let document = session_of(logs, &cut).document();
+                assert!(has_same_root(&document, &event.status), "RESOLVED has another root: {}", event.status.title);
+            }
+        }
+        previous = cut;
+    }
+
+    let (summary, document) = (poll(&mut session, &mut tracker), read_in_session(logs, &previous));
+    assert_eq!(compare(&summary, &document), Vec::<String>::new());
+    if let Some(cause) =
+        document.headline_diagnosis().filter(|first| first.severity >= Severity::Error && document.is_open_failure())
+    {
+        let open = summary["open"].as_array().expect("a list of incidents");
+        assert!(
+            open.iter().any(|incident| incident["rule"] == *cause.rule),
+            "no incident has the cause {}",
+            cause.rule
+        );
+    }
+}
+
+#[test]
+fn replay_of_a_labeled_incident_agrees_with_and_without_restarts() {
+    check_variations(40, |incident| {
+        let (_sandbox, directory) = unpacked_evidence(&incident.directory);
+        let logs = error_logs(&directory, &directory);
+        if !logs.is_empty() {
+            assert_replay_agrees(&logs, CUTS_PER_INCIDENT, false);
+            assert_replay_agrees(&logs, CUTS_PER_INCIDENT, true);
+        }
+        !logs.is_empty()
+    });
+}
+
+#[test]
+fn replay_of_a_recorded_life_agrees_with_and_without_restarts() {
+    let recording = Recording::load(&repo_root().join("tests/incidents/random/chaos"));
+    let to_log = |(node, text): (String, String)| SampleLog { path: node.clone(), node, bytes: text.into_bytes() };
+    let logs = Vec::from_iter(recording.logs.into_iter().map(to_log));
+    assert_replay_agrees(&logs, 60, false);
+    assert_replay_agrees(&logs, 60, true);
 }

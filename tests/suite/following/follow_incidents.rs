@@ -68,7 +68,7 @@ fn a_chaotic_hour_has_its_outages_announced_and_each_incident_resolved_once() {
     let mut replay = Replay::of(scanner(), &logs);
     replay.wait(10);
     let text = replay.text();
-    assert!(text.lines().count() <= 25 * recording.episode_starts.len(), "{text}");
+    assert!(text.lines().count() <= 20 * recording.episode_starts.len(), "{text}");
 
     let mut is_open = BTreeMap::new();
     for (_, event) in &replay.events {
@@ -181,6 +181,60 @@ fn a_node_that_stays_shut_down_is_a_warning() {
     assert_eq!(replay.text(), "10:05:00  PLANNED  Planned shutdown of node1\n");
     replay.wait(20);
     assert!(replay.text().contains("WARNING  #1") && replay.page_count() == 0, "{}", replay.text());
+}
+
+/// Returns a start at `time` that a misspelled option ends.
+fn failed_start(time: &str) -> [String; 3] {
+    [
+        format!("{time} 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 9"),
+        format!("{time} 0 [ERROR] /usr/sbin/mariadbd: unknown variable 'innodb_bufer_pool_size=1G'"),
+        format!("{time} 0 [ERROR] Aborting"),
+    ]
+}
+
+#[test]
+fn a_loop_of_failed_starts_is_announced_once_and_counted_each_minute() {
+    let mut lines = vec![CRASH.to_owned()];
+    for second in (30..270).step_by(6) {
+        lines.extend(failed_start(&format!("10:{:02}:{:02}", 5 + second / 60, second % 60)));
+    }
+    let text = replay_member(&Vec::from_iter(lines.iter().map(String::as_str))).text();
+
+    let causes = Vec::from_iter(text.lines().filter(|line| line.contains("Cause: ")));
+    assert!(matches!(causes[..], [only] if only.starts_with("10:05:") && only.contains("innodb_bufer")), "{text}");
+    assert_eq!(text.matches("node1 has failed to start").count(), 3, "{text}");
+}
+
+#[test]
+fn a_member_that_runs_without_galera_keeps_its_incident_open() {
+    let mut replay = replay_member(&[
+        SHUTDOWN,
+        "10:05:07 0 [Note] mariadbd: Shutdown complete",
+        "10:05:20 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 9",
+        "10:05:20 0 [Note] InnoDB: Buffer pool(s) load completed at 261124 10:05:20",
+        "10:05:21 0 [Note] /usr/sbin/mariadbd: ready for connections.",
+    ]);
+    replay.wait(1000);
+    assert_eq!((replay.tracker.open_incidents().len(), resolutions(&replay)), (1, Vec::new()), "{}", replay.text());
+}
+
+#[test]
+fn a_restart_resolves_the_old_failures_and_keeps_the_present_one() {
+    let mut later = String::new();
+    for hour in 11..15 {
+        later += &format!(
+            "2026-11-24 {hour}:00:00 0 [ERROR] mariadbd got signal 11 ;\n\
+             2026-11-24 {hour}:00:10 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 9\n\
+             2026-11-24 {hour}:00:12 0 [Note] WSREP: Shifting JOINED -> SYNCED (TO: 9)\n"
+        );
+    }
+    let mut replay = replay_member(&[]);
+    replay.restart_after("node1", &(later + "2026-11-24 16:00:00 0 [ERROR] mariadbd got signal 11 ;\n"));
+    replay.wait(10);
+
+    let text = replay.text();
+    assert_eq!((replay.tracker.open_incidents().len(), resolutions(&replay)), (1, vec![Resolution::Over; 4]), "{text}");
+    assert_eq!((text.matches("is already over").count(), text.matches("CAUSE").count()), (4, 1), "{text}");
 }
 
 #[test]

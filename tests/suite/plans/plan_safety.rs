@@ -68,8 +68,8 @@ fn a_stale_bootstrap_saves_both_sides_and_ends_with_the_choice() {
     let case = "stale-node-was-bootstrapped";
     let steps = runbook(case, &[]);
     assert_eq!(outline(&steps), ["StopWrites db1", "Dump db1", "CopyData db2", "Dump db2", "Decide"]);
-    let counts = |command: &String| command.starts_with("galera-rca compare --ssh db1 --merge-from db2:");
-    assert!(steps.iter().any(|step| step.run.iter().any(counts)), "{steps:#?}");
+    let counts = |command: &str| command.starts_with("galera-rca compare --ssh db1 --merge-from db2:");
+    assert!(steps.iter().any(|step| counts(&step.run.concat())), "{steps:#?}");
     assert!(ends_by_offering(&steps, "--keep db1") && ends_by_offering(&steps, "--keep db2"));
     assert!(fix(case).contains("Do not start or restart db2"), "{}", fix(case));
 

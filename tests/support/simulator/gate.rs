@@ -1,6 +1,6 @@
 //! Observes the servers of a simulated cluster, and asks the real `check --before-restart` about them.
 
-use galera_rca_diagnosis::restart::Doubt;
+use galera_rca_diagnosis::restart::{Doubt, Restart};
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation, StatusReport};
 use galera_rca_model::state::OperationalState;
 use galera_rca_session::Session;
@@ -45,8 +45,9 @@ pub(crate) fn passes_check_with(
 
     let mut inputs = session.finish();
     inputs.options.without = without.to_vec();
-    let objections = inputs.judge_restart(&scanner().table, inputs.host_env(), &SimulatedCluster::id(node));
-    objections == [Doubt::FilesNotCollected.into()]
+    let answer =
+        inputs.judge_restart(&scanner().table, inputs.host_env(), &SimulatedCluster::id(node), Restart::Service);
+    answer.objections == [Doubt::FilesNotCollected.into()]
 }
 
 /// Returns what a process list or a status query shows about a node. A server that waits answers no query.

@@ -136,7 +136,7 @@ pub fn redact_ticket(mut ticket: Ticket, redactor: &mut Redactor) -> serde_json:
         redactor.end_log();
     }
 
-    let mut redacted = redactor.redact_serializable(&ticket)?;
+    let mut redacted = Ticket::from_json(redactor.redact_value(ticket.to_json()?))?;
     redacted.document.original_screen = Some(screen::selection(&ticket.document));
     Ok(Ticket { redaction: RedactionSummary { done: true, replaced: redactor.replacement_counts() }, ..redacted })
 }

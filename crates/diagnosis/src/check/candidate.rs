@@ -54,6 +54,8 @@ pub enum FileUse {
 pub struct Assessment {
     pub node: NodeId,
     pub file_use: FileUse,
+    /// Whether the server reads the file as an option file.
+    pub is_option_file: bool,
     /// The findings that exist only with the file, or that are about its new contents.
     pub added: Vec<CheckFinding>,
     /// The errors of the node that exist with and without the file.
@@ -109,7 +111,8 @@ pub fn assess(
             existing.push(finding);
         }
     }
-    Some(Assessment { node: new.id(), file_use, added, existing, unchecked })
+    let is_option_file = new.configuration.files.iter().any(|file| candidate.is_at(&file.path));
+    Some(Assessment { node: new.id(), file_use, is_option_file, added, existing, unchecked })
 }
 
 /// Runs the checks of the option files, and of the TLS files in `sets`.

@@ -96,7 +96,7 @@ fn timed_out_promotion(model: &ClusterModel<'_>, member: Member<'_>) -> Option<C
     let seconds = member.resource.timeout("promote")?.trim_end_matches('s').parse::<u64>();
     let out_since = member.node.open_outage().and_then(|outage| outage.start.at);
     let is_too_short = seconds.is_ok_and(|seconds| seconds < MIN_SST_SECONDS)
-        && model.transfers().iter().any(|transfer| {
+        && model.transfers(member.node.cluster).iter().any(|transfer| {
             transfer.joiner == member.node.name && out_since.is_some_and(|since| transfer.requested_at >= Some(since))
         });
     if !failure.has_timed_out() && !is_too_short {

@@ -122,6 +122,11 @@ impl Placeholders for CheckFinding {
     }
 
     fn command_target(&self, on: RunOn) -> CommandTarget {
+        // Only one end of a path can test it.
+        if let Some((observer, _)) = self.value("observer").filter(|_| on == RunOn::Peer) {
+            let on_observer = CheckFinding { node: [NodeId::new(&observer)].into_iter().collect(), ..self.clone() };
+            return on_observer.command_target(RunOn::This);
+        }
         let words = if on == RunOn::This { self.node.to_string() } else { run_on_label(on).to_owned() };
         let described_node = self.node.single().filter(|_| on == RunOn::This).cloned();
         let nodes = self.node.iter().filter(|_| on == RunOn::This).cloned().collect();

@@ -198,6 +198,9 @@ pub struct IncidentEvent {
     pub revises: Option<String>,
     /// What changed, or a remark on how the incident ended. Empty for a newly opened incident.
     pub news: String,
+    /// True if the news is only that absent nodes are returning, which the events of the chain tell too. Not serialized.
+    #[serde(skip)]
+    pub is_routine: bool,
     #[serde(flatten)]
     pub details: IncidentDetails,
 }

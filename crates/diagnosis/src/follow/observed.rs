@@ -79,7 +79,7 @@ pub struct ObservedIncident {
     pub(super) identity: Identity,
     pub(super) outages: Vec<NodeOutage>,
     pub(super) events: Vec<KeyEvent>,
-    /// The root cause first, and then the other open failures.
+    /// The root cause first, and then the other entries of CAUSE.
     pub(super) causes: Vec<ReportedCause>,
     /// The sentence for a planned operation. Empty if a node is only on its way back.
     pub(super) operation: String,
@@ -106,6 +106,8 @@ pub struct ObservedIncident {
     /// A member is out of service or missing. One that was shut down on purpose before the failure is not expected, unless
     /// the whole cluster or a side of it has gone down.
     pub(super) awaits_return: bool,
+    /// A member runs without Galera, and so takes writes that the cluster does not get.
+    pub(super) has_standalone_node: bool,
     /// A followed node is shut down or paused, which lasts until somebody acts.
     pub(super) awaits_operator: bool,
     /// The status of the servers shows commits, although the last line says that they are blocked.
@@ -161,11 +163,13 @@ impl<'a> Observer<'a> {
         let open = Vec::from_iter(diagnoses.iter().copied().filter(|diagnosis| !diagnosis.is_resolved()));
         let lead = open.iter().copied().min_by_key(|diagnosis| std::cmp::Reverse(self.level_of(diagnosis)));
         let headline = open.iter().copied().find(|diagnosis| self.is_headline_of_failure(diagnosis));
-        let root = headline.or_else(|| self.document.root_cause_of(incident?)).or(lead).or(diagnoses.first().copied());
+        // If an event explains the incident, as a wrong bootstrap does, none of its resolved diagnoses is the cause.
+        let first = diagnoses.first().copied().filter(|_| incident.is_none_or(|incident| incident.cause.is_none()));
+        let root = headline.or_else(|| self.document.root_cause_of(incident?)).or(lead).or(first);
 
         let out = incident.map(|incident| self.nodes_out(incident)).unwrap_or_default();
         let impact = self.impact(incident, &open, &out);
-        let level = self.present_level(incident, lead, impact);
+        let level = self.present_level(incident, lead, impact, &out);
 
         let nodes_out = Vec::from_iter(out.iter().map(|node| node.id()));
         let missing = incident.map(|incident| self.nodes_missing(incident, &out)).unwrap_or_default();
@@ -190,13 +194,14 @@ impl<'a> Observer<'a> {
             last_fault: self.last_fault(incident, &diagnoses),
             restored_at: incident.and_then(|incident| instant(self.cluster_outages(incident).last()?.to)),
             wait: self.wait_before_report(lead, level, impact, &out),
-            expiry: self.expiry(level, &open),
+            expiry: self.expiry(level, &open, &out),
             confirmation_wait: out.iter().filter_map(|node| self.wait_for_own_log(node)).max(),
             is_recovering: out.iter().any(|node| is_joining(node)),
             awaits_return: out
                 .iter()
                 .chain(&missing)
                 .any(|node| is_shared || !self.was_shut_down_earlier(node, incident)),
+            has_standalone_node: has_standalone_node(&out),
             awaits_operator: is_paused || out.iter().any(|node| node.log.is_some() && !is_joining(node)),
             is_committing: impact == Impact::CommitsBlocked && open.iter().all(|found| self.is_committing(found)),
             outages,
@@ -206,10 +211,17 @@ impl<'a> Observer<'a> {
     }
 
     /// Returns the level that an incident has now. `lead` is its open diagnosis with the highest level.
-    fn present_level(&self, incident: Option<&Incident>, lead: Option<&Diagnosis>, impact: Impact) -> Level {
+    fn present_level(
+        &self,
+        incident: Option<&Incident>,
+        lead: Option<&Diagnosis>,
+        impact: Impact,
+        out: &[&NodeHistory<'_>],
+    ) -> Level {
         match lead {
             _ if impact == Impact::SplitBrain => Level::Failure,
             Some(lead) => self.level_of(lead),
+            None if has_standalone_node(out) => Level::Warning,
             None if incident.is_some_and(|incident| incident.is_open) => Level::Planned,
             None => Level::Over,
         }
@@ -315,6 +327,9 @@ impl<'a> Observer<'a> {
     /// Returns the data nodes other than `out` that are not in service with a followed node. A peer that is out of sight is not
     /// among them, unless a followed node has returned without it.
     fn nodes_missing(&self, incident: &Incident, out: &[&NodeHistory<'_>]) -> Vec<&'a NodeHistory<'a>> {
+        if self.is_superseded(incident) {
+            return Vec::new();
+        }
         let has_observer = self.serving(Some(incident)).any(|node| node.log.is_some());
         let is_missing = |node: &&NodeHistory<'_>| {
             let is_listed = out.iter().any(|other| other.name == node.name);
@@ -322,6 +337,17 @@ impl<'a> Observer<'a> {
             (node.is_awaited || is_out) && !is_listed && !self.model.was_removed(node)
         };
         self.model.data_nodes_of(incident.cluster).filter(is_missing).collect()
+    }
+
+    /// Returns whether an incident is over and a node has left since. Whoever is absent now belongs to that later incident.
+    fn is_superseded(&self, incident: &Incident) -> bool {
+        let has_left = |outage: &NodeOutage| {
+            let known = self.history(incident.cluster, &outage.node).and_then(|node| node.outages.get(outage.index));
+            known.is_some_and(|known| known.is_planned || known.has_failure)
+        };
+        let later = self.document.incidents.iter().rev().take_while(|other| other.number > incident.number);
+        let mut outages = later.filter(|other| other.cluster == incident.cluster).flat_map(|other| &other.outages);
+        !incident.is_open && outages.any(has_left)
     }
 
     /// Returns whether a node was shut down on purpose before any node of an incident failed, and has not been started since.
@@ -438,12 +464,14 @@ impl<'a> Observer<'a> {
         wait.min(MAX_ABSENCE_WAIT)
     }
 
-    fn expiry(&self, level: Level, open: &[&Diagnosis]) -> Option<TimeDelta> {
+    fn expiry(&self, level: Level, open: &[&Diagnosis], out: &[&NodeHistory<'_>]) -> Option<TimeDelta> {
         let failures = || open.iter().filter(|found| self.level_of(found) == Level::Failure);
         match level {
             _ if open.iter().any(|found| is_live(found)) => None,
             Level::Over => None,
             Level::Planned => Some(QUIET_PERIOD),
+            // The log of the node would show its return.
+            Level::Warning if has_standalone_node(out) => None,
             Level::Warning => Some(INCIDENT_GAP),
             Level::Failure if failures().next().is_none() => None,
             Level::Failure if failures().all(|found| self.ends_silently(found)) => Some(INCIDENT_GAP),
@@ -481,7 +509,8 @@ impl<'a> Observer<'a> {
             title: found.title.clone(),
             is_root,
             is_warning: found.severity < Severity::Error,
-            doubtful_until: found.latest.map(|own| own.from.instant() + self.absence_wait(found)),
+            // The wait counts from the first occurrence, because a loop of starts repeats a fault before its wait has passed.
+            doubtful_until: instant(found.first_seen.max(status.from)).map(|first| first + self.absence_wait(found)),
         };
 
         let mut causes = Vec::new();
@@ -495,10 +524,10 @@ impl<'a> Observer<'a> {
             _ => {}
         }
 
-        for found in open.iter().filter(|found| root.is_none_or(|root| root.rank != found.rank)) {
-            if found.effect.is_some() && !found.is_symptom() && found.source != Source::Model {
-                causes.push(cause_of(found, false));
-            }
+        for rank in self.document.causes.iter().filter_map(|cause| cause.diagnosis) {
+            let found = open.iter().find(|found| found.rank == rank && root.is_none_or(|root| root.rank != rank));
+            // The events of the chain tell what the model has found.
+            causes.extend(found.filter(|found| found.source != Source::Model).map(|found| cause_of(found, false)));
         }
         causes
     }
@@ -634,6 +663,11 @@ impl<'a> Observer<'a> {
 /// Returns whether a node is joining the cluster at present.
 fn is_joining(node: &NodeHistory<'_>) -> bool {
     node.present_state() == Some(OperationalState::Joining)
+}
+
+/// Returns whether one of `nodes` runs without Galera at present.
+fn has_standalone_node(nodes: &[&NodeHistory<'_>]) -> bool {
+    nodes.iter().any(|node| node.present_state() == Some(OperationalState::Standalone))
 }
 
 /// Returns whether a node is in an outage that includes a failure.

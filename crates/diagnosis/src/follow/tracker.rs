@@ -412,6 +412,7 @@ impl Tracked {
         let is_active = match self.level {
             Level::Failure => true,
             _ if is_refuted => false,
+            _ if observed.has_standalone_node => true,
             // A node that stays away may have been removed, so it keeps a failure open only for a while.
             _ if open.status.pages => observed.is_recovering || (observed.awaits_return && !has_overrun),
             Level::Over => false,

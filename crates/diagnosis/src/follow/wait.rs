@@ -31,7 +31,7 @@ enum Awaited {
 impl JoinWait {
     /// Returns the wait of a node that is joining, or `None` if the logs do not show since when.
     pub(super) fn of(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<Self> {
-        let transfer = model.transfers().into_iter().rfind(|transfer| transfer.joiner == node.name);
+        let transfer = model.transfers(node.cluster).into_iter().rfind(|transfer| transfer.joiner == node.name);
         if let Some(transfer) = transfer.filter(|transfer| model.is_running_transfer(node, transfer))
             && let Some((since, donor)) = transfer.requested_at.zip(transfer.donor)
         {

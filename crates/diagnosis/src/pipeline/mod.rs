@@ -28,7 +28,7 @@ use crate::diagnose::settle;
 use crate::finding::Finding;
 use crate::inputs::{AnalysisInputs, AnalysisOptions};
 use crate::matching::causality::Causality;
-use crate::restart::{self, Objection};
+use crate::restart::{self, Restart};
 use crate::situation::Situation;
 use crate::{group, matching};
 
@@ -100,14 +100,14 @@ pub fn judge_restart<'a>(
     table: &RuleTable,
     model: &mut ClusterModel<'a>,
     nodes: &'a NodeEvidence<'a>,
-    node: &NodeId,
+    request: (&NodeId, Restart),
     options: &'a AnalysisOptions,
-) -> Vec<Objection> {
+) -> restart::Answer {
     matching::match_rules(table, model, &nodes.observations, |_, _| false);
 
     let operations = failed_operations(table, model, &AnalysisInputs::new(nodes, options));
     let checked = nodes.files.check(nodes, &[], &operations, model);
-    restart::objections(model, nodes, &checked.readiness, node, options)
+    restart::judge(model, nodes, &checked.readiness, request, options)
 }
 
 /// Analyzes logs without other inputs.

@@ -8,7 +8,8 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_node::certificate::{Certificate, presented_chain, read_certificates, validate_chain};
 use galera_rca_node::host_facts::PortState;
 use galera_rca_readiness::cluster::normalize;
-use galera_rca_readiness::setting_line::is_modified_since_good_start;
+use galera_rca_readiness::joining::obstacles_at_boot;
+use galera_rca_readiness::setting_line::modification_time;
 use galera_rca_readiness::tls::TlsPurpose;
 use galera_rca_readiness::tls::settings::{Encryption, TlsSettings, tls_settings};
 use galera_rca_readiness::{Readiness, Stage};
@@ -25,6 +26,20 @@ pub(super) fn objections(subject: Subject<'_>, readiness: &Readiness) -> Vec<Obj
         objections.retain(|objection| !matches!(objection, Objection::Doubt(doubt) if !is_about_join(doubt)));
     }
     objections
+}
+
+/// Returns the objections that only a restart of the host has.
+pub(super) fn at_boot(subject: Subject<'_>) -> Vec<Objection> {
+    let Some(files) = subject.configuration() else { return Vec::new() };
+    let live = &subject.node.live;
+    let unit = live.unit.filter(|_| live.supervision.is_none_or(|own| own.pacemaker.is_none())).map(|(unit, _)| unit);
+
+    let unknown = files.host.boot_units.is_none().then(|| Doubt::UnprovenResource("boot".to_owned()).into());
+    let refuse = |finding: CheckFinding| {
+        let (check_id, cause) = (finding.check_id, finding.render(&config_check(finding.check_id)?.cause));
+        Some(Refusal::Obstacle { check_id, cause }.into())
+    };
+    obstacles_at_boot(files, unit).into_iter().filter_map(refuse).chain(unknown).collect()
 }
 
 fn about_next_start(subject: Subject<'_>, readiness: &Readiness) -> Vec<Objection> {
@@ -73,8 +88,10 @@ fn of_finding(subject: Subject<'_>, files: &NodeConfig, finding: &CheckFinding) 
 
     // The checks cannot tell whether the server accepts this line, but a start with it can.
     let file = finding.evidence.first().map(|line| line.path_on_node());
-    let is_new = file.and_then(|file| is_modified_since_good_start(file, files, subject.node, subject.model));
-    (is_new != Some(false)).then(|| Doubt::PossibleObstacle { check_id, cause }.into())
+    let times = file.and_then(|file| modification_time(file, files)).zip(subject.good_start_time());
+    times
+        .is_none_or(|(modified, started)| modified > started)
+        .then(|| Doubt::PossibleObstacle { check_id, cause }.into())
 }
 
 /// Returns the settings that must be equal on all members, and whose value in the files is not the one in use.
@@ -122,7 +139,8 @@ fn check_cluster_address(subject: Subject<'_>, files: &NodeConfig) -> Option<Obj
     // The log of a stopped node does not show whether its peers still run.
     let is_running =
         |peer: &Subject<'_>| peer.is_seen_serving() || (subject.is_seen_serving() && peer.node.is_serving());
-    let is_listed = |peer: Subject<'_>| files.cluster.members.iter().any(|entry| peer.has_host(&entry.host, files));
+    let is_listed =
+        |peer: Subject<'_>| files.cluster.members.iter().any(|entry| peer.is_reached_at(&entry.host, files));
     let is_known = ports.contains(&&PortState::Open) || subject.peers().filter(is_running).any(is_listed);
     (!is_known && (subject.is_seen_serving() || subject.node.live.is_not_running()))
         .then_some(Doubt::NoPeerKnown.into())

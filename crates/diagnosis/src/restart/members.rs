@@ -42,7 +42,7 @@ fn of_member(subject: Subject<'_>, status: &StatusReport, without: &[NodeId]) ->
     refusals.extend((status.state != OperationalState::Synced).then_some(Refusal::NotSynced(status.state)));
 
     // Only its empty address shows an arbitrator that has no log and a name of its own.
-    let has_data_peer = subject.peers().any(|peer| !peer.node.is_arbitrator && is_in_component(peer));
+    let has_data_peer = !other_data_members(subject).is_empty();
     let own_weight = subject.running_options().and_then(|options| Some(options.get("pc.weight")?.to_owned()));
     if status.member_addresses.len() == 1 || (status.member_addresses.is_empty() && !has_data_peer) {
         refusals.push(Refusal::LastMember);
@@ -54,10 +54,6 @@ fn of_member(subject: Subject<'_>, status: &StatusReport, without: &[NodeId]) ->
     let unnamed = status.cluster_size.unwrap_or_default().saturating_sub(present.len() + 1);
     refusals.extend(missing_members(subject, &absent, unnamed, without).into_iter().map(Refusal::MemberMissing));
     refusals.extend(present.iter().filter_map(|peer| check_peer(subject, *peer)));
-    let rejects_queries = |peer: &Subject<'_>| peer.variable("wsrep_reject_queries").is_some_and(|own| own != "NONE");
-    if has_data_peer && present.iter().filter(|peer| !peer.node.is_arbitrator).all(rejects_queries) {
-        refusals.push(Refusal::OthersRejectQueries);
-    }
     let relayed = present.iter().chain([&subject]).filter(|member| subject.model.needs_relay(member.node));
     refusals.extend(relayed.map(|member| Refusal::MemberNeedsRelay(member.node.id())));
 
@@ -67,6 +63,11 @@ fn of_member(subject: Subject<'_>, status: &StatusReport, without: &[NodeId]) ->
         objections.extend(check_view(subject, status, &present).map(Objection::from));
     }
     objections
+}
+
+/// Returns the other members of the component that are not arbitrators.
+pub(super) fn other_data_members(subject: Subject<'_>) -> Vec<Subject<'_>> {
+    subject.peers().filter(|peer| !peer.node.is_arbitrator && is_in_component(*peer)).collect()
 }
 
 /// Returns whether a peer is a member, which may still be joining.
@@ -112,7 +113,7 @@ fn check_view(subject: Subject<'_>, status: &StatusReport, present: &[Subject<'_
             && status.member_id.as_ref().is_none_or(has_node)
     };
     let Some((line, view)) = last_primary_view(subject).filter(|(_, view)| is_current(view)) else {
-        return Some(Doubt::ViewNotLogged);
+        return Some(Doubt::MembersNotAsked);
     };
 
     let has_joined_since = |peer: &&Subject<'_>| {
@@ -209,7 +210,8 @@ fn about_last_view(subject: Subject<'_>, without: &[NodeId]) -> Vec<Objection> {
 
 /// Returns the objections from the history of the data.
 fn about_data(subject: Subject<'_>) -> Vec<Objection> {
-    let mut objections = Vec::from_iter(may_have_unseen_fork(subject).then_some(Doubt::UnseenFork.into()));
+    let unseen_fork = Doubt::UnseenFork { is_running: subject.is_seen_serving() };
+    let mut objections = Vec::from_iter(may_have_unseen_fork(subject).then_some(unseen_fork.into()));
     for (_, history) in subject.model.data_histories() {
         objections.extend((!history.sides.is_empty()).then_some(Refusal::SeveralComponents.into()));
 

@@ -1,9 +1,10 @@
-//! Decides whether a node can be restarted: the cluster keeps serving without it, and it will start and join again.
+//! Decides whether a node can be restarted: the cluster can do without it, and it will start and join again.
 //!
 //! Invariant: a restart is allowed only if there is no [`Objection`], and evidence that is missing is one. `members` asks
-//! the model about the cluster and the data, `files` asks `readiness` about the next start, and `unproven`
-//! finds the changes that neither can judge.
+//! the model about the cluster and the data, `clients` looks for a member that can take over, `files` asks `readiness` about
+//! the next start and the next boot, and `unproven` finds what none of them can judge.
 
+mod clients;
 mod files;
 mod members;
 mod text;
@@ -12,6 +13,7 @@ mod unproven;
 use chrono::{DateTime, Utc};
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::identity::id::{host_of, looks_like_ip_address};
 use galera_rca_model::log::Log;
 use galera_rca_model::quorum_log::MemberActivity;
 use galera_rca_model::state::OperationalState;
@@ -21,8 +23,38 @@ use galera_rca_readiness::Readiness;
 use galera_rca_readiness::setting_line::unix_time;
 use galera_rca_text::node_id::NodeId;
 
+pub use self::clients::{Limit, LimitCause, Service};
 use crate::check::{NodeConfig, NodeEvidence};
 use crate::inputs::AnalysisOptions;
+
+/// What is restarted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Restart {
+    Service,
+    Host,
+}
+
+/// Whether a node can be restarted, and what the evidence shows beyond that.
+#[derive(Clone, Debug, Default)]
+pub struct Answer {
+    /// The refusals come first. The node can be restarted if there is none.
+    pub objections: Vec<Objection>,
+    /// What would be an objection to a restart of the host.
+    pub at_boot: Vec<Objection>,
+    pub coverage: Coverage,
+}
+
+/// What the evidence shows about the cluster during the restart.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Coverage {
+    /// The node has no clients to hand over.
+    #[default]
+    Node,
+    /// The cluster keeps its quorum. No other member was asked whether it accepts clients. The node itself has this limit.
+    Quorum(Option<Limit>),
+    /// These members can take the clients of the node.
+    Clients(Vec<NodeId>),
+}
 
 /// A reason not to restart a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,8 +86,8 @@ pub enum Refusal {
     UniqueData(Reason),
     /// This member lacks writes of the cluster, and could be the donor.
     MemberLacksWrites(NodeId),
-    /// All other members with data have `wsrep_reject_queries` set.
-    OthersRejectQueries,
+    /// All other members with data give clients less than the node does.
+    NoMemberForClients(Vec<Limit>),
     UnitMasked,
     /// The unit runs this script, which is missing or not executable.
     StartScript(&'static str),
@@ -94,8 +126,12 @@ pub enum Doubt {
     NoSuchNode,
     /// Neither a status query nor a process list shows the state of the server, for this reason if one is known.
     StateNotObserved(Option<String>),
-    /// The log lacks the last view, so it does not show the states of the other members.
+    /// The log of a stopped node lacks its last view.
     ViewNotLogged,
+    /// The log of a running node lacks the present view, so it does not show the states of the other members.
+    MembersNotAsked,
+    /// The members that were asked give clients less than the node does.
+    NoMemberForClients(Vec<Limit>),
     /// The log of a stopped node does not reach back to its last membership, or lacks lines since.
     MembershipNotLogged,
     /// A member that the log does not name was joining in the last view.
@@ -108,7 +144,9 @@ pub enum Doubt {
     UnreplicatedRows,
     MayHaveUniqueData,
     /// A bootstrap may have created a second primary component, which the logs of the other members would show.
-    UnseenFork,
+    UnseenFork {
+        is_running: bool,
+    },
     /// The option files or the facts about the host are incomplete.
     FilesNotCollected,
     /// A finding of the configuration check `check_id` may keep the node out.
@@ -116,8 +154,13 @@ pub enum Doubt {
         check_id: &'static str,
         cause: String,
     },
-    /// This setting, with its place, is newer than the last good start, and no check covers it.
-    UnprovenSetting(String),
+    /// A setting is newer than the last good start, and no check covers it. `text` has its value and its place.
+    UnprovenSetting {
+        name: String,
+        text: String,
+    },
+    /// Nothing shows that a start can open the resource with this name.
+    UnprovenResource(String),
     /// This file with encryption keys is newer than the last good start.
     NewKeyFile(String),
     /// systemd has no unit for the server, or has rejected its settings.
@@ -140,18 +183,34 @@ impl Objection {
         matches!(self, Self::Refusal(_))
     }
 
-    /// Returns the rule with which `--ignore` accepts the objection. Most have none.
-    fn rule(&self) -> Option<&'static str> {
-        match self {
+    /// Returns the rule with which `--ignore` accepts the objection, and the name after a colon that selects only this one.
+    fn rule(&self) -> Option<(&'static str, Option<&str>)> {
+        Some(match self {
             Self::Refusal(Refusal::Obstacle { check_id, .. })
-            | Self::Doubt(Doubt::PossibleObstacle { check_id, .. }) => Some(check_id),
-            Self::Doubt(Doubt::EncryptionOfPeers) => Some("tls-half-way"),
-            Self::Doubt(Doubt::SstEncryptionOfPeers) => Some("sst-encrypted-on-some-nodes"),
-            Self::Doubt(Doubt::UnseenFork) => Some("members-may-differ"),
-            Self::Doubt(Doubt::LoadedCa) => Some("tls-reload-unproven"),
-            Self::Doubt(Doubt::UnprovenSetting(_) | Doubt::NewKeyFile(_)) => Some("change-unproven"),
-            _ => None,
-        }
+            | Self::Doubt(Doubt::PossibleObstacle { check_id, .. }) => (check_id, None),
+            Self::Refusal(Refusal::NoMemberForClients(_)) | Self::Doubt(Doubt::NoMemberForClients(_)) => {
+                ("no-member-for-clients", None)
+            }
+            Self::Doubt(Doubt::MembersNotAsked | Doubt::UnnamedJoiner) => ("members-not-asked", None),
+            Self::Doubt(Doubt::EncryptionOfPeers) => ("tls-half-way", None),
+            Self::Doubt(Doubt::SstEncryptionOfPeers) => ("sst-encrypted-on-some-nodes", None),
+            Self::Doubt(Doubt::UnseenFork { is_running: true }) => ("members-may-differ", None),
+            Self::Doubt(Doubt::LoadedCa) => ("tls-reload-unproven", None),
+            Self::Doubt(Doubt::UnprovenSetting { name, .. } | Doubt::NewKeyFile(name)) => {
+                ("change-unproven", Some(name))
+            }
+            Self::Doubt(Doubt::KeyPair) => ("change-unproven", Some("tls-key")),
+            Self::Doubt(Doubt::UnprovenResource(name)) => ("resource-unproven", Some(name)),
+            Self::Doubt(Doubt::UnitNotLoaded) => ("resource-unproven", Some("unit")),
+            Self::Doubt(Doubt::NoPeerKnown) => ("resource-unproven", Some("wsrep_cluster_address")),
+            _ => return None,
+        })
+    }
+
+    /// Returns whether one of the values of `--ignore` accepts the objection.
+    pub fn is_accepted_by(&self, ignored: &[String]) -> bool {
+        let Some((rule, name)) = self.rule() else { return false };
+        ignored.iter().any(|own| own == rule || name.is_some_and(|name| own.split_once(':') == Some((rule, name))))
     }
 }
 
@@ -175,28 +234,40 @@ struct Subject<'a> {
     node: &'a NodeHistory<'a>,
 }
 
-/// Returns the objections to a restart of the node `id`, with the refusals first.
-pub(crate) fn objections(
+/// Judges a restart of the node `id`.
+pub(crate) fn judge(
     model: &ClusterModel<'_>,
     evidence: &NodeEvidence<'_>,
     readiness: &Readiness,
-    id: &NodeId,
+    (id, restart): (&NodeId, Restart),
     options: &AnalysisOptions,
-) -> Vec<Objection> {
+) -> Answer {
     let Some(node) = model.nodes().find(|node| node.id() == *id && !node.is_arbitrator) else {
-        return vec![Doubt::NoSuchNode.into()];
+        return Answer { objections: vec![Doubt::NoSuchNode.into()], ..Answer::default() };
     };
     let subject = Subject { model, evidence, node };
 
-    let mut objections = Vec::new();
-    for objection in [members::objections(subject, &options.without), files::objections(subject, readiness)].concat() {
-        let is_ignored = options.ignored_rules.iter().any(|rule| Some(rule.as_str()) == objection.rule());
-        if !is_ignored && !objections.contains(&objection) {
-            objections.push(objection);
+    let mut answer = Answer { at_boot: files::at_boot(subject), ..Answer::default() };
+    let mut objections =
+        [members::objections(subject, &options.without), files::objections(subject, readiness)].concat();
+    if subject.is_seen_serving() {
+        match clients::judge(subject, &members::other_data_members(subject)) {
+            Ok(coverage) => answer.coverage = coverage,
+            Err(objection) => objections.push(objection),
         }
     }
-    objections.sort_by_key(|objection| !objection.is_refusal());
-    objections
+    if restart == Restart::Host {
+        objections.append(&mut answer.at_boot);
+    }
+
+    for objection in objections {
+        if !objection.is_accepted_by(&options.ignored_rules) && !answer.objections.contains(&objection) {
+            answer.objections.push(objection);
+        }
+    }
+    answer.objections.sort_by_key(|objection| !objection.is_refusal());
+    answer.at_boot.retain(|objection| objection.is_refusal() && !objection.is_accepted_by(&options.ignored_rules));
+    answer
 }
 
 impl<'a> Subject<'a> {
@@ -252,19 +323,28 @@ impl<'a> Subject<'a> {
         members.filter(move |other| !self.model.was_removed(other)).map(move |node| Self { node, ..self })
     }
 
-    /// Returns whether `host`, a name or an address that the host of `resolver` uses, stands for this node.
+    /// Returns whether `host`, a name or an address that the host of `resolver` uses, is meant to stand for this node.
     fn has_host(self, host: &str, resolver: &NodeConfig) -> bool {
-        let mut names = vec![host];
-        names.extend(host.split('.').next());
-        names.extend(resolver.host.resolution(host).iter().flat_map(|own| &own.value.addresses).map(String::as_str));
+        let is_named = [Some(host), host.split('.').next()].contains(&Some(self.node.name));
+        is_named || self.addresses().contains(&host) || self.is_reached_at(host, resolver)
+    }
 
+    /// Returns whether `host` leads to an address of this node on the host of `resolver`. Its name alone proves nothing.
+    fn is_reached_at(self, host: &str, resolver: &NodeConfig) -> bool {
+        let own = self.addresses();
+        match resolver.host.resolution(host) {
+            Some(resolution) => resolution.value.addresses.iter().any(|address| own.contains(&address.as_str())),
+            None => looks_like_ip_address(host) && own.contains(&host),
+        }
+    }
+
+    /// Returns the addresses at which the node is seen, that its host has, and that it advertises. The last can be a name.
+    fn addresses(self) -> Vec<&'a str> {
         let configuration = self.configuration();
-        let advertised = configuration.and_then(NodeConfig::address);
         let interfaces = configuration.iter().flat_map(|own| &own.host.addresses).flat_map(|list| &list.items);
-        let mut own = vec![self.node.name];
-        own.extend(self.model.address_seen_by_peers(self.node));
-        own.extend(advertised.as_ref().map(|address| address.host.as_str()));
-        own.extend(interfaces.map(|interface| interface.value.address.as_str()));
-        names.iter().any(|name| own.contains(name))
+        let mut own = Vec::from_iter(self.model.address_seen_by_peers(self.node));
+        own.extend(configuration.and_then(|own| own.server.value("wsrep_node_address")).map(host_of));
+        own.extend(interfaces.filter(|own| own.value.is_global).map(|own| own.value.address.as_str()));
+        own
     }
 }

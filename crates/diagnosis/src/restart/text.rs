@@ -5,22 +5,70 @@ use galera_rca_model::quorum_log::MemberActivity;
 use galera_rca_model::state::OperationalState;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
 
-use super::{Doubt, Objection, Refusal};
+use super::{Answer, Coverage, Doubt, Limit, LimitCause, Objection, Refusal, Service};
 
 /// The advice for a question that the evidence of all members answers.
-const USE_ARCHIVE: &str = "Check an archive of all nodes from galera-rca collect";
+const USE_ARCHIVE: &str = "Add --ssh HOST for each member, or check an archive of all nodes from galera-rca collect";
+
+impl Answer {
+    /// Returns the escaped lines of the answer about `node`. The last one has the verdict.
+    pub fn describe(&self, node: &NodeId) -> Vec<String> {
+        let mut lines = Vec::from_iter(self.objections.iter().map(|objection| objection.describe(node)));
+        lines.extend(self.at_boot.iter().map(|objection| objection.describe_as("before a reboot", node)));
+
+        let verdict = match &self.coverage {
+            _ if self.objections.iter().any(Objection::is_refusal) => format!("Do not restart {node}."),
+            _ if !self.objections.is_empty() => format!("It is not known whether {node} can be restarted."),
+            Coverage::Node => format!("{node} can be restarted."),
+            Coverage::Clients(members) => {
+                format!("{node} can be restarted: {} can take its clients.", format_name_list(members))
+            }
+            Coverage::Quorum(limit) => {
+                lines.extend(limit.iter().map(|limit| {
+                    let tag = if limit.service == Service::NoClients { "no-clients" } else { "no-writes" };
+                    sanitize(&format!("note: {}. [{tag}]", describe_limit(limit)))
+                }));
+                lines.push("not checked: whether another member accepts clients. Add --ssh HOST for each.".to_owned());
+                format!("{node} can be restarted: the cluster keeps its quorum.")
+            }
+        };
+        lines.push(sanitize(&verdict));
+        lines
+    }
+}
 
 impl Objection {
     /// Returns the objection to a restart of `node` as one escaped line, which begins with `refused:` or `unknown:`.
     pub fn describe(&self, node: &NodeId) -> String {
-        let (label, text) = match self {
-            Self::Refusal(refusal) => ("refused", describe_refusal(refusal, node)),
-            Self::Doubt(doubt) => ("unknown", describe_doubt(doubt, node)),
+        self.describe_as(if self.is_refusal() { "refused" } else { "unknown" }, node)
+    }
+
+    fn describe_as(&self, label: &str, node: &NodeId) -> String {
+        let text = match self {
+            Self::Refusal(refusal) => describe_refusal(refusal, node),
+            Self::Doubt(doubt) => describe_doubt(doubt, node),
         };
-        let rule = self.rule().map(|rule| format!(" [{rule}]")).unwrap_or_default();
+        let rule = match self.rule() {
+            Some((rule, Some(name))) => format!(" [{rule}:{name}]"),
+            Some((rule, None)) => format!(" [{rule}]"),
+            None => String::new(),
+        };
         sanitize(&format!("{label}: {text}{rule}"))
     }
+}
+
+fn describe_limit(Limit { node, cause, .. }: &Limit) -> String {
+    match cause {
+        LimitCause::Variable(name, value) => format!("{node} has {name}={value}"),
+        LimitCause::Firewall => format!("the firewall of {node} blocks its client port"),
+        LimitCause::Connections => format!("{node} has reached max_connections"),
+    }
+}
+
+fn describe_limits(limits: &[Limit]) -> String {
+    Vec::from_iter(limits.iter().map(describe_limit)).join(", and ")
 }
 
 fn describe_refusal(refusal: &Refusal, node: &NodeId) -> String {
@@ -56,7 +104,9 @@ fn describe_refusal(refusal: &Refusal, node: &NodeId) -> String {
             format!("{node} may have data that the others lack{origin}. Run galera-rca collect for a recovery plan.")
         }
         Refusal::MemberLacksWrites(member) => format!("{member} lacks writes that {node} has, and could be its donor."),
-        Refusal::OthersRejectQueries => "All other members reject queries, because of wsrep_reject_queries.".to_owned(),
+        Refusal::NoMemberForClients(limits) => {
+            format!("No other member can take the clients of {node}: {}.", describe_limits(limits))
+        }
         Refusal::StartScript(path) => format!("The unit of {node} runs {path}, which is missing or not executable."),
         Refusal::KeyPluginRemoved => {
             format!("The option files of {node} no longer load the plugin for its encryption keys.")
@@ -86,7 +136,12 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
         Doubt::NoSuchNode => format!("The evidence shows no Galera server called {node}."),
         Doubt::StateNotObserved(Some(reason)) => format!("The present state of {node} was not collected: {reason}"),
         Doubt::StateNotObserved(None) => format!("The present state of {node} was not collected."),
-        Doubt::ViewNotLogged => {
+        Doubt::NoMemberForClients(limits) => format!(
+            "No member that was asked can take the clients of {node}: {}. {USE_ARCHIVE}.",
+            describe_limits(limits)
+        ),
+        Doubt::UnprovenResource(name) => format!("Nothing shows that {node} has what its start needs: {name}."),
+        Doubt::ViewNotLogged | Doubt::MembersNotAsked => {
             format!("The log of {node} lacks its last view, and so the states of the other members. {USE_ARCHIVE}.")
         }
         Doubt::MembershipNotLogged => format!(
@@ -107,13 +162,13 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
              filter such as binlog_ignore_db, an imported tablespace, or a run without Galera. Run galera-rca collect for a recovery plan."
         ),
         Doubt::MayHaveUniqueData => format!("The evidence does not show that the others have all data of {node}."),
-        Doubt::UnseenFork => format!(
+        Doubt::UnseenFork { .. } => format!(
             "A node other than the last member has been bootstrapped, so {node} may have writes that the others lack. \
              {USE_ARCHIVE}."
         ),
         Doubt::FilesNotCollected => format!("The option files of {node} or the facts about its host are incomplete."),
         Doubt::PossibleObstacle { cause, .. } => cause.clone(),
-        Doubt::UnprovenSetting(setting) => format!("No start of {node} is known to have worked with {setting}."),
+        Doubt::UnprovenSetting { text, .. } => format!("No start of {node} is known to have worked with {text}."),
         Doubt::NewKeyFile(path) => {
             format!("{path} on {node} has changed since it joined. Make sure that it still has all former keys.")
         }

@@ -1,13 +1,15 @@
-//! Finds the changes since the last good start whose effect no check can predict.
+//! Finds the resources of a start without evidence, and the changes since the last good start whose effect no check can
+//! predict.
 //!
 //! That start has proven the files as they were then. A newer setting passes only if it has the value in use, if a check
 //! covers it, or if it is known to be harmless.
 
 use std::path::Path;
 
+use chrono::{NaiveTime, Timelike as _};
 use galera_rca_node::host_facts::{WalkEnd, is_server_package};
 use galera_rca_readiness::cluster::normalize;
-use galera_rca_readiness::joining::{DEBIAN_START_SCRIPT, is_path_of_start};
+use galera_rca_readiness::joining::{DEBIAN_START_SCRIPT, unproven_resources};
 use galera_rca_readiness::setting_line::{SettingKind, SettingLine, modification_time};
 use galera_rca_rules::tables::value::parse_size;
 
@@ -15,7 +17,7 @@ use super::{Doubt, Objection, Refusal, Subject};
 use crate::check::NodeConfig;
 
 /// The beginnings of the names of the options with a text value that the checks cover, or that cannot prevent a start.
-const PREDICTABLE_OPTIONS: [&str; 12] = [
+const PREDICTABLE_OPTIONS: [&str; 13] = [
     "bind_address",
     "binlog_",
     "character_set_",
@@ -24,6 +26,7 @@ const PREDICTABLE_OPTIONS: [&str; 12] = [
     "ignore_db_dirs",
     "innodb_monitor_",
     "log_slow_",
+    "plugin_load",
     "replicate_",
     "report_",
     "slow_query_log",
@@ -57,10 +60,11 @@ pub(super) fn objections(subject: Subject<'_>, files: &NodeConfig) -> Vec<Object
     let is_new = |file: &str| modification_time(file, files).zip(started).is_none_or(|(time, started)| time > started);
     let settings = SettingLine::all(files);
 
-    let mut objections = Vec::new();
+    let mut objections =
+        Vec::from_iter(unproven_resources(files).into_iter().map(|name| Doubt::UnprovenResource(name).into()));
     for setting in &settings {
         if is_new(setting.file) && !is_in_use(subject, setting) && !is_predictable(subject, files, setting) {
-            objections.push(Doubt::UnprovenSetting(setting.describe()).into());
+            objections.push(Doubt::UnprovenSetting { name: setting.name.clone(), text: setting.describe() }.into());
         }
     }
 
@@ -88,12 +92,6 @@ fn running_value(subject: Subject<'_>, setting: &SettingLine<'_>) -> Option<Stri
 }
 
 fn is_in_use(subject: Subject<'_>, setting: &SettingLine<'_>) -> bool {
-    if setting.name.starts_with("plugin_load") {
-        let loaded = loaded_plugins(subject);
-        let mut libraries = setting.value.split(';').filter_map(|entry| entry.rsplit('=').next());
-        return libraries.all(|library| loaded.contains(&library.trim_end_matches(".so")));
-    }
-
     let comparable = |value: &str| normalize(value.trim_end_matches('/'));
     running_value(subject, setting).is_some_and(|running| comparable(&running) == comparable(&setting.value))
 }
@@ -114,14 +112,31 @@ fn is_predictable(subject: Subject<'_>, files: &NodeConfig, setting: &SettingLin
             let fits = |growth: i64| growth <= 0 || free.is_some_and(|volume| growth.unsigned_abs() < volume.free);
             growth().is_some_and(fits)
         }
-        // The memory of the host is not known.
-        _ if name == "innodb_buffer_pool_size" => growth().is_some_and(|growth| growth <= 0),
+        _ if name == "innodb_buffer_pool_size" => growth().is_some_and(|growth| fits_memory(files, value, growth)),
+        _ if name == "default_time_zone" => is_known_time_zone(subject, value),
         SettingKind::ProviderOption => true,
         // A readable key file can still have the wrong keys.
         _ if name.starts_with("file_key_management_file") => false,
         _ if name == "user" => value == "mysql",
-        _ => files.is_plain_value(name, value) || is_path_of_start(setting) || has_prefix(&PREDICTABLE_OPTIONS),
+        _ => files.is_plain_value(name, value) || !setting.paths.is_empty() || has_prefix(&PREDICTABLE_OPTIONS),
     }
+}
+
+/// Returns whether the host and the unit have the memory for a buffer pool of `size`, which is `growth` bytes more than now.
+fn fits_memory(files: &NodeConfig, size: &str, growth: i64) -> bool {
+    let available = files.host.available_memory.iter().flat_map(|list| &list.items).map(|kib| kib.value << 10).next();
+    let limit = files.host.unit_property("MemoryMax").and_then(|limit| parse_size(&limit.value.value));
+    // The server needs about a tenth more than the pool.
+    let is_within_limit = limit.is_none_or(|limit| parse_size(size).is_some_and(|size| size < limit - limit / 10));
+    growth <= 0
+        || (available.is_some_and(|available| growth.unsigned_abs() < available - available / 10) && is_within_limit)
+}
+
+/// Returns whether the server accepts a zone. It knows a name only from its own tables.
+fn is_known_time_zone(subject: Subject<'_>, zone: &str) -> bool {
+    let offset = zone.strip_prefix(['+', '-']).and_then(|offset| NaiveTime::parse_from_str(offset, "%H:%M").ok());
+    let known = ["time_zone", "known_time_zone"].into_iter().filter_map(|name| subject.setting(name));
+    offset.is_some_and(|offset| offset.hour() < 13) || known.chain(["SYSTEM"]).any(|own| own.eq_ignore_ascii_case(zone))
 }
 
 /// Returns the libraries of the plugins that the running server has loaded, without their extension.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use galera_rca_node::container::{CONTAINER_FILE, SavedContainer};
 use galera_rca_node::gaps::{NO_LOG_LINES, NO_LOG_PREFIX, UNREACHABLE_PREFIX};
-use galera_rca_node::layout::NOT_COLLECTED_FILE;
+use galera_rca_node::layout::{FORMAT_FILE, NOT_COLLECTED_FILE};
 
 use super::error::ToolError;
 use super::output::SavedOutput;
@@ -267,6 +267,7 @@ impl NodeBundle {
             (None, why) => self.gaps.insert(0, format!("{NO_LOG_PREFIX}{}", why.unwrap_or(not_found))),
         }
         self.gaps.dedup();
+        self.append_text(FORMAT_FILE.0, FORMAT_FILE.1)?;
         self.gaps.clone().iter().try_for_each(|gap| self.append_text(NOT_COLLECTED_FILE, &format!("{gap}\n")))?;
         Ok(self)
     }

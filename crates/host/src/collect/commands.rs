@@ -55,7 +55,8 @@ pub(super) const STATUS_FILE: &str = "status-1.txt";
 pub(super) const SECOND_STATUS_FILE: &str = "status-2.txt";
 
 pub(super) const VARIABLES_QUERY: &str = "SHOW GLOBAL VARIABLES WHERE Variable_name LIKE 'wsrep%' \
-    OR Variable_name IN ('version', 'datadir', 'max_connections', 'innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog')";
+    OR Variable_name IN ('version', 'datadir', 'max_connections', 'innodb_flush_log_at_trx_commit', 'log_bin', 'sync_binlog', \
+    'bind_address', 'skip_networking', 'read_only', 'tx_read_only', 'transaction_read_only', 'offline_mode', 'pxc_maint_mode')";
 
 pub(super) const STATUS_QUERY: &str = "SHOW GLOBAL STATUS";
 

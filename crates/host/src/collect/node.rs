@@ -193,6 +193,7 @@ impl<'a> NodeCollector<'a> {
         let first_size = self.options.observer.elapsed();
         self.save_supervision()?;
         if self.options.extent == Extent::Restart {
+            self.look_up_time_zone()?;
             return self.test_group_ports();
         }
         if self.server.is_answering() {

@@ -111,6 +111,21 @@ impl NodeCollector<'_> {
         self.collect_status(STATUS_FILE, &format!("{variables}; {STATUS_QUERY}"))
     }
 
+    /// Adds the row `known_time_zone` to the status if the server's tables have the zone that the option files name. It does
+    /// not start otherwise.
+    pub(super) fn look_up_time_zone(&mut self) -> io::Result<()> {
+        let is_name =
+            |zone: &&str| zone.chars().all(|letter| letter.is_ascii_alphanumeric() || "/_+-".contains(letter));
+        let zone = self.files.node.server.value("default_time_zone").filter(is_name);
+        let Some(zone) = zone.filter(|_| self.server.is_answering()) else { return Ok(()) };
+
+        let query = format!("SELECT 'known_time_zone', Name FROM mysql.time_zone_name WHERE Name = '{zone}'");
+        match self.query(&query, &["-N"])? {
+            Some(answer) if answer.is_success() => self.bundle.append_text(STATUS_FILE, &answer.text),
+            _ => Ok(()),
+        }
+    }
+
     /// Saves or replaces the second status sample.
     pub(super) fn collect_last_status(&mut self) -> io::Result<()> {
         if self.server.is_answering() { self.collect_status(SECOND_STATUS_FILE, STATUS_QUERY) } else { Ok(()) }

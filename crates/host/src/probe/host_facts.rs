@@ -13,7 +13,7 @@ use galera_rca_node::host_facts::{Answer, FIREWALL_TOOLS, FactCommand, HostFacts
 use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::conditions::Subjects;
-use galera_rca_readiness::configuration::{listening_ports, required_files};
+use galera_rca_readiness::configuration::{extra_port, listening_ports, required_files};
 use galera_rca_readiness::joining::{add_error_subjects, add_start_subjects, add_unit_subjects};
 use galera_rca_rules::command::check_read_only;
 use galera_rca_rules::tables::deployment::tools;
@@ -69,7 +69,7 @@ impl FactSelection {
             option_directories: directories.iter().filter(|_| are_absolute).cloned().collect(),
             log_directory: log_directory.filter(|directory| directory.starts_with('/')).map(str::to_owned),
             needs_addresses: true,
-            ports: cluster_ports.iter().copied().chain(own_ports).collect(),
+            ports: cluster_ports.iter().copied().chain(own_ports).chain(extra_port(node)).collect(),
             cluster_ports,
             hosts: safe_names(host_names(node)),
             programs: safe_names(SST_PROGRAMS.into_iter().chain([script.as_str()])),
@@ -127,6 +127,9 @@ impl FactSelection {
             needs_mounts: _,
             needs_packages: _,
             needs_operations: _,
+            needs_boot: _,
+            binary_log_index: _,
+            libraries: _,
             key_file: _,
             cluster_ports: _,
             peers: _,
@@ -154,7 +157,7 @@ impl FactSelection {
         self.scope.users = safe_names(&self.scope.users);
     }
 
-    /// Selects what the facts about the unit of `node` call for. Most units need nothing.
+    /// Selects what the facts about the unit and the binary logs of `node` call for.
     pub(crate) fn for_drop_ins(node: &NodeConfig, facts: HostFacts) -> Self {
         let mut scope = Scope::default();
         add_unit_subjects(&NodeConfig { host: facts.into(), ..node.clone() }, &mut scope);
@@ -171,7 +174,7 @@ impl FactSelection {
     pub(crate) fn add_host_facts(&mut self, running_unit: Option<&str>) {
         self.add_firewall_and_mounts();
         self.add_unit(running_unit);
-        self.scope.needs_packages = true;
+        (self.scope.needs_packages, self.scope.needs_boot) = (true, true);
         self.scope.programs.insert("needrestart".to_owned());
         self.scope.markers.extend(tools().values().filter_map(|tool| tool.marker.as_deref()).map(PathBuf::from));
     }

@@ -3,8 +3,10 @@
 
 use std::borrow::Cow;
 
+use serde_json_borrow::Value;
+
 use super::envelope::Envelope;
-use super::json_value::JsonValue;
+use super::json::member;
 use crate::parse::timestamp::Timestamp;
 
 /// The fields that [`JournalEntry::set_field`] stores. `_PID` follows `SYSLOG_PID`, so that it takes precedence.
@@ -62,21 +64,21 @@ impl JournalEntry {
 
 /// Converts one object of `journalctl -o json`. The journal writes a non-UTF-8 value as an array of bytes and an
 /// oversized one as null. A null message becomes an empty line.
-pub(super) fn from_json(fields: &JsonValue<'_>) -> Envelope<'static> {
+pub(super) fn from_json(fields: &Value<'_>) -> Envelope<'static> {
     let mut entry = JournalEntry { message: Some(Vec::new()), ..JournalEntry::default() };
     for name in RELEVANT_FIELDS {
-        if let Some(bytes) = fields.get(name).and_then(field_bytes) {
+        if let Some(bytes) = member(fields, name).and_then(field_bytes) {
             entry.set_field(name.as_bytes(), &bytes);
         }
     }
     entry.into_envelope().unwrap_or_default()
 }
 
-fn field_bytes<'a>(value: &'a JsonValue<'_>) -> Option<Cow<'a, [u8]>> {
+fn field_bytes<'a>(value: &'a Value<'_>) -> Option<Cow<'a, [u8]>> {
     match value {
-        JsonValue::String(text) => Some(Cow::Borrowed(text.as_bytes())),
-        JsonValue::Array(items) => {
-            let numbers = items.iter().map(|item| u8::try_from(item.as_number()?.as_u64()?).ok());
+        Value::Str(text) => Some(Cow::Borrowed(text.as_bytes())),
+        Value::Array(items) => {
+            let numbers = items.iter().map(|item| u8::try_from(item.as_u64()?).ok());
             numbers.collect::<Option<Vec<u8>>>().map(Cow::Owned)
         }
         _ => None,
@@ -95,7 +97,7 @@ mod tests {
     use super::*;
 
     fn parse(line: &str) -> Envelope<'static> {
-        from_json(&JsonValue::parse(line.as_bytes()).unwrap())
+        from_json(&crate::format::json::parse_json(line.as_bytes()).unwrap())
     }
 
     #[test]

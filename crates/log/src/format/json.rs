@@ -3,9 +3,10 @@
 
 use std::borrow::Cow;
 
+use serde_json_borrow::Value;
+
 use super::envelope::{Envelope, StdStream};
 use super::journald;
-use super::json_value::JsonValue;
 use crate::parse::timestamp::{self, Timestamp};
 
 /// The keys that lead to a nested value, outermost first.
@@ -72,10 +73,10 @@ pub(super) fn parse(line: &[u8]) -> Option<(JsonLogKind, Envelope<'static>)> {
     if !(line.starts_with(b"{") && line.trim_ascii_end().ends_with(b"}")) {
         return None;
     }
-    let document = JsonValue::parse(line)?;
+    let document = parse_json(line)?;
     // An Elasticsearch hit has the document under `_source`.
-    let fields = document.get("_source").unwrap_or(&document);
-    if fields.get("MESSAGE").is_some() || fields.get("__REALTIME_TIMESTAMP").is_some() {
+    let fields = member(&document, "_source").unwrap_or(&document);
+    if member(fields, "MESSAGE").is_some() || member(fields, "__REALTIME_TIMESTAMP").is_some() {
         return Some((JsonLogKind::Journal, journald::from_json(fields)));
     }
     let text = message(fields)?;
@@ -85,9 +86,11 @@ pub(super) fn parse(line: &[u8]) -> Option<(JsonLogKind, Envelope<'static>)> {
     let envelope = Envelope {
         // Docker splits lines at 16 KiB, and only the last part keeps its newline. Other producers may always drop the
         // newline.
-        is_partial: kind == JsonLogKind::Docker && fields.get("log").is_some() && !text.ends_with('\n'),
+        is_partial: kind == JsonLogKind::Docker && member(fields, "log").is_some() && !text.ends_with('\n'),
         text: Cow::Owned(text.as_bytes().to_vec()),
-        timestamp: ["time", "@timestamp", "timestamp", "ts"].iter().find_map(|key| parse_timestamp(fields.get(key)?)),
+        timestamp: ["time", "@timestamp", "timestamp", "ts"]
+            .iter()
+            .find_map(|key| parse_timestamp(member(fields, key)?)),
         stream: StdStream::from_name(stream.unwrap_or_default().as_bytes()),
         pod: first_name(fields, POD_PATHS),
         container: first_name(fields, CONTAINER_PATHS),
@@ -99,7 +102,7 @@ pub(super) fn parse(line: &[u8]) -> Option<(JsonLogKind, Envelope<'static>)> {
 
 /// Returns whether a record is an ordinary line of the server that Percona's SST script runs beside the joiner. The operator's
 /// log collector sends that file late and between the lines of the node, where it would look like a second server.
-fn is_of_post_processing_server(fields: &JsonValue<'_>, text: &str) -> bool {
+fn is_of_post_processing_server(fields: &Value<'_>, text: &str) -> bool {
     string_field(fields, "file").is_some_and(|file| file.ends_with("/mysqld.post.processing.log"))
         && !text.starts_with("---- ")
         && !text.contains(" [ERROR] ")
@@ -107,7 +110,7 @@ fn is_of_post_processing_server(fields: &JsonValue<'_>, text: &str) -> bool {
 
 /// Returns the log message. Go loggers put the cause in a separate field, which is appended:
 /// `"msg":"error getting SQL client","error":"Error 1045: …"`.
-fn message<'a>(fields: &'a JsonValue<'a>) -> Option<Cow<'a, str>> {
+fn message<'a>(fields: &'a Value<'a>) -> Option<Cow<'a, str>> {
     if let Some(line) = string_field(fields, "log") {
         return Some(Cow::Borrowed(line));
     }
@@ -116,18 +119,18 @@ fn message<'a>(fields: &'a JsonValue<'a>) -> Option<Cow<'a, str>> {
         Some(reason) => Cow::Owned(format!("{message}: {reason}")),
         None => Cow::Borrowed(message),
     };
-    let is_of_operator = fields.get("msg").and(fields.get("logger").or(fields.get("controller"))).is_some();
+    let is_of_operator = member(fields, "msg").and(member(fields, "logger").or(member(fields, "controller"))).is_some();
     Some(if is_of_operator { Cow::Owned(with_operator_fields(&message, fields)) } else { message })
 }
 
 /// Returns the message of an operator on one line, followed by its [`OPERATOR_FIELDS`] as `pod=db-0`.
-fn with_operator_fields(message: &str, fields: &JsonValue<'_>) -> String {
+fn with_operator_fields(message: &str, fields: &Value<'_>) -> String {
     let mut text = Vec::from_iter(message.split_whitespace()).join(" ");
     for key in OPERATOR_FIELDS {
-        let value = match fields.get(key) {
-            Some(JsonValue::String(value)) => value.replace(char::is_whitespace, " "),
-            Some(JsonValue::Number(value)) => value.to_string(),
-            Some(JsonValue::Boolean(value)) => value.to_string(),
+        let value = match member(fields, key) {
+            Some(Value::Str(value)) => value.replace(char::is_whitespace, " "),
+            Some(Value::Number(value)) => value.to_string(),
+            Some(Value::Bool(value)) => value.to_string(),
             _ => continue,
         };
         text.extend([" ", key, "=", &value]);
@@ -136,29 +139,40 @@ fn with_operator_fields(message: &str, fields: &JsonValue<'_>) -> String {
 }
 
 /// Returns the first string at one of `paths` that can be a name, skipping file paths and sentences.
-fn first_name(fields: &JsonValue<'_>, paths: &'static [KeyPath]) -> Option<Cow<'static, [u8]>> {
+fn first_name(fields: &Value<'_>, paths: &'static [KeyPath]) -> Option<Cow<'static, [u8]>> {
     let name = strings_at(fields, paths).find(|text| !text.contains(['/', ' ']))?;
     Some(Cow::Owned(name.as_bytes().to_vec()))
 }
 
-fn strings_at<'a>(fields: &'a JsonValue<'a>, paths: &'static [KeyPath]) -> impl Iterator<Item = &'a str> {
+fn strings_at<'a>(fields: &'a Value<'a>, paths: &'static [KeyPath]) -> impl Iterator<Item = &'a str> {
     paths.iter().filter_map(|path| {
         let (first, inner) = path.split_first()?;
-        inner.iter().try_fold(fields.get(first)?, |value, key| value.get(key))?.as_str()
+        inner.iter().try_fold(member(fields, first)?, |value, key| member(value, key))?.as_str()
     })
 }
 
-fn string_field<'a>(fields: &'a JsonValue<'a>, key: &str) -> Option<&'a str> {
-    fields.get(key)?.as_str()
+/// Parses a line into a value that borrows its strings. Returns `None` if it is not valid JSON.
+pub(super) fn parse_json(line: &[u8]) -> Option<Value<'_>> {
+    // Validating the whole line is faster than letting the parser validate each string.
+    serde_json::from_str(str::from_utf8(line).ok()?).ok()
+}
+
+/// Returns the value of the member `key` of an object. Of several, it is the last one, as in most JSON parsers.
+pub(super) fn member<'v>(object: &'v Value<'_>, key: &str) -> Option<&'v Value<'v>> {
+    object.as_object()?.as_vec().iter().rfind(|(name, _)| **name == *key).map(|(_, value)| value)
+}
+
+fn string_field<'a>(fields: &'a Value<'a>, key: &str) -> Option<&'a str> {
+    member(fields, key)?.as_str()
 }
 
 /// Parses an ISO 8601 string such as `"2026-11-24T07:43:17.1Z"`, or a Unix time. A number counts as seconds unless it
 /// is implausibly large, in which case it counts as milliseconds.
-fn parse_timestamp(value: &JsonValue<'_>) -> Option<Timestamp> {
+fn parse_timestamp(value: &Value<'_>) -> Option<Timestamp> {
     if let Some(text) = value.as_str() {
         return timestamp::parse_iso(text.as_bytes()).ok().map(|(_, timestamp)| timestamp);
     }
-    let number = value.as_number()?.as_f64()?;
+    let number = value.as_f64()?;
     let milliseconds = (if number < 1e11 { number * 1000.0 } else { number }).round() as i64;
     let nanos = u32::try_from(milliseconds.rem_euclid(1000)).ok()? * 1_000_000;
     Timestamp::from_unix(milliseconds.div_euclid(1000), nanos)

@@ -26,7 +26,6 @@ mod journald;
 mod json;
 mod json_escapes;
 pub mod json_strings;
-mod json_value;
 mod line_numbers;
 mod margin;
 mod markdown;

@@ -206,7 +206,7 @@ pub struct ClusterEvents<'a> {
     completed_transfers: Vec<CompletedTransfer<'a>>,
     quorum_losses: Vec<QuorumLoss<'a>>,
     /// The departures in each log, in log order.
-    departures: Vec<Vec<Departure>>,
+    departures: HashMap<LogId, Vec<Departure>>,
 }
 
 impl<'a> ChainEvent<'a> {
@@ -227,10 +227,10 @@ impl<'a> ChainEvent<'a> {
 impl<'a> ClusterEvents<'a> {
     /// Reconstructs the events of the cluster with this id.
     pub fn new(model: &'a ClusterModel<'a>, cluster: ClusterId) -> Self {
-        let mut quorum_losses = model.quorum_losses();
-        quorum_losses.retain(|loss| loss.cluster == cluster);
+        let quorum_losses = model.quorum_losses_of(|log| log.cluster == cluster);
         let (shared, completed_transfers) = Default::default();
-        let mut events = Self { model, shared, completed_transfers, quorum_losses, departures: departures(model) };
+        let mut events =
+            Self { model, shared, completed_transfers, quorum_losses, departures: departures(model, cluster) };
         if let Some((_, history)) = model.data_histories().iter().find(|(id, _)| *id == cluster) {
             events.add_formations_and_losses(history);
         }
@@ -495,7 +495,7 @@ impl<'a> ClusterEvents<'a> {
 
     /// Returns the seqno with which the server of an interval left the primary component, as its own log shows it.
     fn own_seqno(&self, interval: &StateInterval) -> Option<i64> {
-        let (process, departures) = (interval.process?, &self.departures[interval.start.log.index()]);
+        let (process, departures) = (interval.process?, self.departures.get(&interval.start.log)?);
         let own = &departures[departures.partition_point(|departure| departure.process < process)..];
         let mut own = own[..own.partition_point(|departure| departure.process == process)].iter();
         let departure = match interval.state {
@@ -600,11 +600,7 @@ impl<'a> ClusterEvents<'a> {
     }
 
     fn add_votes(&mut self, cluster: ClusterId) {
-        for ballot in self.model.votes() {
-            if self.model.logs[ballot.line.log].cluster != cluster {
-                continue;
-            }
-
+        for ballot in self.model.votes_of(|log| log.cluster == cluster) {
             let had_applied = ballot.has_success_won == Some(false);
             let mut losers = ballot.expelled.clone();
             if losers.is_empty() && ballot.has_success_won.is_some() {
@@ -620,13 +616,10 @@ impl<'a> ClusterEvents<'a> {
 
     fn add_transfers(&mut self, cluster: ClusterId) {
         let model = self.model;
+        let logs = || model.logs.iter().filter(|log| log.cluster == cluster);
         let mut counter = RequestCounter::default();
-        for request in model.transfers() {
+        for request in model.transfers(cluster) {
             let Some(&(log, timed)) = request.confirmed_by.first() else { continue };
-            if model.logs[log].cluster != cluster {
-                continue;
-            }
-
             let facts = TransferFacts::new(&request);
             let (joiner, requested_at) = (model.display_name(cluster, request.joiner), request.requested_at);
             let donor = request.donor.map(|donor| model.display_name(cluster, donor));
@@ -639,7 +632,7 @@ impl<'a> ClusterEvents<'a> {
                 }
                 TransferOutcome::Unknown => {}
                 // The real joiner has the `wsrep_node_name` of another node, and its own log has the failed start.
-                _ if donor == Some(joiner) || model.logs.iter().any(|log| has_taken_name(log, joiner)) => {}
+                _ if donor == Some(joiner) || logs().any(|log| has_taken_name(log, joiner)) => {}
                 TransferOutcome::Failed | TransferOutcome::NoDonor | TransferOutcome::JoinerLeft => {
                     let line = Moment::new(model.logs, log, timed.position());
                     let joiner = model.node_that_copied_name(&model.logs[log], joiner).unwrap_or(joiner);
@@ -737,11 +730,11 @@ fn has_writes_after(divergence: &Divergence, point: &BootstrapPoint) -> bool {
         && (divergence.is_likely || matches!(divergence.writes, Writes::Proven { .. }))
 }
 
-/// Returns for each log the seqnos with which its servers left the primary component.
-fn departures(model: &ClusterModel<'_>) -> Vec<Vec<Departure>> {
+/// Returns for each log of `cluster` the seqnos with which its servers left the primary component.
+fn departures(model: &ClusterModel<'_>, cluster: ClusterId) -> HashMap<LogId, Vec<Departure>> {
     use MemberState::{Closed, Donor, DonorOrDesynced, Joined, Joiner, Open, Primary, Synced};
-    let mut by_log = Vec::new();
-    for (id, log) in logs_with_ids(model.logs) {
+    let mut by_log = HashMap::default();
+    for (id, log) in logs_with_ids(model.logs).filter(|(_, log)| log.cluster == cluster) {
         let mut own = Vec::new();
         for (_, timed) in log.event_log.of_kinds(&["shift"]) {
             let Event::Shift { from, to, seqno } = &timed.event else { continue };
@@ -755,7 +748,7 @@ fn departures(model: &ClusterModel<'_>) -> Vec<Vec<Departure>> {
             };
             own.push(Departure { process: timed.process, line: Moment::new(model.logs, id, timed.position()), seqno });
         }
-        by_log.push(own);
+        by_log.insert(id, own);
     }
     by_log
 }

@@ -144,12 +144,12 @@ impl<'a> ClusterModel<'a> {
     /// Returns the SSTs of the main cluster that have completed, oldest first.
     pub fn completed_ssts(&self) -> Vec<Sst<'a>> {
         let mut ssts = Vec::new();
-        for request in self.transfers() {
+        for request in self.transfers(ClusterId::MAIN) {
             let Some((&(log, timed), donor)) = request.confirmed_by.first().zip(request.donor) else { continue };
             let facts = TransferFacts::new(&request);
             let is_complete_sst =
                 facts.kind() == TransferKind::Sst && facts.outcome(&request) == TransferOutcome::Complete;
-            if is_complete_sst && self.logs[log].cluster == ClusterId::MAIN {
+            if is_complete_sst {
                 let [donor, joiner] = [donor, request.joiner].map(|name| self.display_name(ClusterId::MAIN, name));
                 ssts.push(Sst { donor, joiner, line: Moment::new(self.logs, log, timed.position()) });
             }

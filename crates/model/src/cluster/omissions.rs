@@ -83,10 +83,10 @@ impl<'a> ClusterModel<'a> {
     /// Returns the transfers of the main cluster that have arrived and may have been SSTs, oldest first.
     fn received_transfers(&self) -> Vec<(ReceivedSst<'a>, TransferKind)> {
         let mut transfers = Vec::new();
-        for transfer in self.transfers() {
+        for transfer in self.transfers(ClusterId::MAIN) {
             let Some((&(log, request), donor)) = transfer.confirmed_by.first().zip(transfer.donor) else { continue };
             let facts = TransferFacts::new(&transfer);
-            if !facts.has_arrived() || facts.kind() == TransferKind::Ist || self.logs[log].cluster != ClusterId::MAIN {
+            if !facts.has_arrived() || facts.kind() == TransferKind::Ist {
                 continue;
             }
 

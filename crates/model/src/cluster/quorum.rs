@@ -209,9 +209,14 @@ type LoggedLoss<'a> = (LogId, &'a LossRecord);
 impl<'a> ClusterModel<'a> {
     /// Returns the losses of the primary component in chronological order. Nodes that leave the group lose nothing.
     pub fn quorum_losses(&self) -> Vec<QuorumLoss<'a>> {
+        self.quorum_losses_of(|_| true)
+    }
+
+    /// Works like [`Self::quorum_losses`] for the logs that `is_included` accepts.
+    pub(super) fn quorum_losses_of(&self, is_included: impl Fn(&Log) -> bool) -> Vec<QuorumLoss<'a>> {
         // A view is identified by its sequence number and its lowest member ID, which is the representative.
         let mut by_view: BTreeMap<(ClusterId, u64, Option<GaleraId>), Vec<LoggedLoss<'a>>> = BTreeMap::new();
-        for (id, log) in logs_with_ids(self.logs).filter(|(_, log)| !log.is_reversed()) {
+        for (id, log) in logs_with_ids(self.logs).filter(|(_, log)| is_included(log) && !log.is_reversed()) {
             for record in log.quorum.losses.iter().filter(|record| !record.component.is_empty()) {
                 let representative = record.primary.members.iter().map(|member| member.id).min();
                 by_view.entry((log.cluster, record.primary.sequence, representative)).or_default().push((id, record));

@@ -6,6 +6,7 @@ use galera_rca_log::parse::vocabulary::TransferOutcome;
 use super::transfers::{StateTransfer, TransferFacts};
 use super::{ClusterModel, Moment, NodeHistory};
 use crate::state::OperationalState;
+use crate::thresholds::SAME_EVENT_WINDOW;
 
 /// A start has outlasted an earlier one if it has run this much longer. A supervisor needs some seconds to end a server.
 const OUTLAST_MARGIN: TimeDelta = TimeDelta::seconds(10);
@@ -40,11 +41,14 @@ impl ClusterModel<'_> {
     /// donor.
     pub fn is_running_transfer(&self, joiner: &NodeHistory<'_>, transfer: &StateTransfer<'_>) -> bool {
         let started_at = joiner.log.and_then(|log| self.server_runs(log).started_at);
+        // The logs need not show the end of a transfer, but the joiner has then been in another state since.
+        let joining_since =
+            joiner.current().and_then(|current| current.start.at?.checked_sub_signed(SAME_EVENT_WINDOW));
         let donor = transfer.donor.and_then(|name| self.node(joiner.cluster, name));
         let last_outage_of_donor = donor.and_then(|donor| donor.outages.last()).filter(|outage| outage.has_failure);
 
         joiner.present_state() == Some(OperationalState::Joining)
-            && transfer.requested_at >= started_at
+            && transfer.requested_at >= started_at.max(joining_since)
             && last_outage_of_donor.is_none_or(|outage| outage.start.at < transfer.requested_at)
             && TransferFacts::new(transfer).outcome(transfer) == TransferOutcome::Unknown
     }
@@ -83,7 +87,7 @@ impl ClusterModel<'_> {
 
         let restart = Moment::new(self.logs, id, log.last_process()?.started?);
         let since = joiner.open_outage()?.start.at;
-        let mut failed = self.transfers();
+        let mut failed = self.transfers(joiner.cluster);
         failed.retain(|transfer| log.belongs_to(transfer.joiner) && transfer.requested_at >= since);
         let running = failed.pop().filter(|last| self.is_running_transfer(joiner, last) && !failed.is_empty())?;
 

@@ -44,7 +44,7 @@ impl ClusterModel<'_> {
     /// complete or an IST, or if the node was not measured.
     pub fn transfer_sizes(&self, joiner: &NodeHistory<'_>) -> Option<TransferSizes> {
         let own = joiner.storage().filter(|_| !is_serving(joiner))?;
-        let transfer = self.transfers().into_iter().rfind(|transfer| transfer.joiner == joiner.name)?;
+        let transfer = self.transfers(joiner.cluster).into_iter().rfind(|transfer| transfer.joiner == joiner.name)?;
         let facts = TransferFacts::new(&transfer);
         let has_no_data_flow = matches!(facts.outcome(&transfer), TransferOutcome::Complete | TransferOutcome::NoDonor);
         if has_no_data_flow || facts.kind() == TransferKind::Ist {

@@ -14,7 +14,7 @@ use galera_rca_log::parse::vocabulary::{ScriptStep, SstMethod, TransferKind, Tra
 
 use super::{ClusterModel, LoggedEvent};
 use crate::event_log::TimedEvent;
-use crate::ids::LogId;
+use crate::ids::{ClusterId, LogId};
 use crate::log::Log;
 use crate::process::EvidenceLine;
 use crate::thresholds::{SAME_REQUEST_WINDOW, TRANSFER_PREPARATION};
@@ -46,11 +46,13 @@ pub struct TransferError<'a> {
 }
 
 impl<'a> ClusterModel<'a> {
-    /// Returns the state transfers in the order of their requests.
-    pub fn transfers(&self) -> Vec<StateTransfer<'a>> {
-        let events = self.merged_events(|event| {
+    /// Returns the state transfers of one cluster in the order of their requests. Nodes of other clusters may have the same
+    /// names.
+    pub fn transfers(&self, cluster: ClusterId) -> Vec<StateTransfer<'a>> {
+        let is_wanted = |event: &Event| {
             is_transfer_event(event) || matches!(event, Event::TransferRequested { .. } | Event::NoDonor { .. })
-        });
+        };
+        let events = self.merged_events_of(|log| log.cluster == cluster, is_wanted);
         let mut transfers = collect_requests(&events);
         set_next_request_times(&mut transfers);
 

@@ -11,6 +11,7 @@ use galera_rca_log::parse::event::{Event, GaleraId, Gtid};
 
 use super::{ClusterModel, Moment};
 use crate::ids::LogId;
+use crate::log::Log;
 use crate::thresholds::VOTE_TRIGGER_WINDOW;
 
 /// One inconsistency vote, merged from all logs.
@@ -87,11 +88,16 @@ struct ApplierError<'a> {
 impl<'a> ClusterModel<'a> {
     /// Returns the inconsistency votes in time order.
     pub fn votes(&self) -> Vec<Ballot<'a>> {
+        self.votes_of(|_| true)
+    }
+
+    /// Works like [`Self::votes`] for the logs that `is_included` accepts.
+    pub(super) fn votes_of(&self, is_included: impl Fn(&Log) -> bool) -> Vec<Ballot<'a>> {
         let mut ballots: BTreeMap<(GaleraId, i64), Ballot<'a>> = BTreeMap::new();
         let mut applier_errors: Vec<ApplierError<'a>> = Vec::new();
         let mut last_vote_by_log: BTreeMap<LogId, (GaleraId, i64)> = BTreeMap::new();
 
-        for (log, timed) in self.merged_events(is_about_vote) {
+        for (log, timed) in self.merged_events_of(is_included, is_about_vote) {
             let line = Moment::new(self.logs, log, timed.position());
             match &timed.event {
                 Event::ApplierError { table, .. } => {

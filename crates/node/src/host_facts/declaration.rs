@@ -98,6 +98,12 @@ pub struct Scope {
     pub needs_packages: bool,
     /// Whether the package operations, boots, mounts and commands of the host are needed.
     pub needs_operations: bool,
+    /// Whether the memory, and what a boot would start and load, are needed.
+    pub needs_boot: bool,
+    /// The directory of the index of the binary logs, and a pattern for its name.
+    pub binary_log_index: Option<(PathBuf, String)>,
+    /// The programs and libraries whose dependencies are listed. Only root may be able to change them.
+    pub libraries: BTreeSet<PathBuf>,
     /// The file with the encryption keys.
     pub key_file: Option<PathBuf>,
     /// The ports whose listeners and firewall rules are kept.

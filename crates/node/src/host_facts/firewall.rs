@@ -7,7 +7,7 @@ use galera_rca_log::parse::sensitive::NameKind;
 use regex::Regex;
 use strum::{EnumString, IntoStaticStr};
 
-use super::declaration::{Answer, Content, Fact, FactCommand, Privilege, Rows, row};
+use super::declaration::{Answer, Content, Fact, FactCommand, Privilege, Rows, row, unless_empty};
 use super::{FactList, parse_text};
 
 /// The tools with their commands. Unlike `iptables -S`, `iptables-save` takes no lock and creates no table.
@@ -21,8 +21,45 @@ pub const FIREWALL_TOOLS: [(FirewallTool, &[&str]); 7] = [
     (FirewallTool::Firewalld, &["firewall-cmd", "--list-all"]),
 ];
 
-pub(super) const FACTS: &[Fact] =
-    &[fact::<0>(), fact::<1>(), fact::<2>(), fact::<3>(), fact::<4>(), fact::<5>(), fact::<6>()];
+/// The names of the facts with the saved rules of a tool, and the commands that print them on Debian and Red Hat.
+const SAVED_RULES: [(&str, FirewallTool, &[&str]); 3] = [
+    ("saved-nft", FirewallTool::Nftables, &["cat", "/etc/nftables.conf", "/etc/sysconfig/nftables.conf"]),
+    ("saved-iptables", FirewallTool::Iptables, &["cat", "/etc/iptables/rules.v4", "/etc/sysconfig/iptables"]),
+    ("saved-firewalld", FirewallTool::Firewalld, &["firewall-cmd", "--permanent", "--list-all"]),
+];
+
+pub(super) const FACTS: &[Fact] = &[
+    fact::<0>(),
+    fact::<1>(),
+    fact::<2>(),
+    fact::<3>(),
+    fact::<4>(),
+    fact::<5>(),
+    fact::<6>(),
+    saved_fact::<0>(),
+    saved_fact::<1>(),
+    saved_fact::<2>(),
+];
+
+/// Declares the fact of one of the [`SAVED_RULES`].
+const fn saved_fact<const TOOL: usize>() -> Fact {
+    Fact {
+        name: SAVED_RULES[TOOL].0,
+        commands: |scope| {
+            FactCommand::new(SAVED_RULES[TOOL].2).privileged(Privilege::IfDenied).only_if(scope.needs_boot)
+        },
+        // `cat` fails if one of the files does not exist, but prints the other.
+        rows: |scope, answers| {
+            let lines = answers[0].output.lines().filter(|line| !line.starts_with("cat: "));
+            answers[0].status.and_then(|_| unless_empty(relevant_lines(lines, &scope.ports)))
+        },
+        store: |facts, lines| {
+            let firewall = lines.parse(parse_text).map(|lines| Firewall { tool: SAVED_RULES[TOOL].1, lines });
+            facts.saved_firewalls.extend(firewall);
+        },
+        contents: |_| &[Content::Text(NameKind::Host)],
+    }
+}
 
 /// Declares the fact of one of the [`FIREWALL_TOOLS`], which has the name of its program.
 const fn fact<const TOOL: usize>() -> Fact {
@@ -92,14 +129,18 @@ fn rules(tool: FirewallTool, answer: &Answer, ports: &BTreeSet<u16>) -> Option<R
     if tool == FirewallTool::Firewalld && answer.status == Some(EXIT_NOT_RUNNING) {
         return Some(Rows::new());
     }
+    Some(relevant_lines(answer.if_successful()?.lines(), ports))
+}
+
+fn relevant_lines<'a>(lines: impl Iterator<Item = &'a str>, ports: &BTreeSet<u16>) -> Rows {
     let mut rows = Rows::new();
-    for line in answer.if_successful()?.lines() {
+    for line in lines {
         let line = Vec::from_iter(FREE_TEXT.replace_all(line, "").split_whitespace()).join(" ");
         if !line.is_empty() && !names_only_other_ports(&line, ports) {
             rows.push(row([&line]));
         }
     }
-    Some(rows)
+    rows
 }
 
 fn names_only_other_ports(rule: &str, ports: &BTreeSet<u16>) -> bool {

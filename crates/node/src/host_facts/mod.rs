@@ -21,6 +21,7 @@ mod network;
 mod packages;
 mod paths;
 mod process;
+mod start;
 mod unit;
 mod volumes;
 
@@ -38,6 +39,7 @@ pub use self::network::{
 };
 pub use self::packages::{KeyFile, Package, Release, is_server_package};
 pub use self::paths::{Conntrack, Interface, Neighbor, Ping, Route};
+pub use self::start::{Library, SOCKET_UNITS};
 pub use self::unit::{UnitArgument, UnitProperty};
 pub use self::volumes::{Mount, MountMode, Space, Usage};
 use crate::configuration::load::FileLine;
@@ -68,6 +70,7 @@ fn all_facts() -> impl Iterator<Item = &'static Fact> {
         firewall::FACTS,
         packages::FACTS,
         changes::FACTS,
+        start::FACTS,
     ];
     subjects.into_iter().flatten()
 }
@@ -99,6 +102,16 @@ pub struct HostFacts {
     pub connections: Option<FactList<Connection>>,
     /// The output of each firewall tool that could be read. [`Self::program`] shows whether another one is installed.
     pub firewalls: Vec<Firewall>,
+    /// The rules that the tools would load at boot, in the form in which they are saved.
+    pub saved_firewalls: Vec<Firewall>,
+    /// The socket units of the server and the units of the firewalls, each with its `UnitFileState`.
+    pub boot_units: Option<FactList<UnitProperty>>,
+    /// The absolute path in the last line of the index of the binary logs, if there is an index.
+    pub last_binary_log: Option<FactList<String>>,
+    /// See [`Self::library`].
+    pub libraries: Option<FactList<Examined<Library>>>,
+    /// The memory that a program could still get, in KiB.
+    pub available_memory: Option<FactList<u64>>,
     /// The properties of the server's systemd unit, with one item for each value of a list.
     pub unit_properties: Option<FactList<UnitProperty>>,
     /// The options that the unit passes to the server. The files in its property `EnvironmentFiles` are not read.

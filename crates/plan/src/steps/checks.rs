@@ -172,7 +172,7 @@ impl Steps<'_> {
         };
 
         let outcome = format!(
-            "{} If the cause is not confirmed, skip the step \"{} …\" and see the other causes in `galera-rca --full`.",
+            "{} If the cause is not confirmed, skip the step \"{} …\" and see the other causes in the full report.",
             check.refutation,
             Vec::from_iter(fix.step.split(' ').take(4)).join(" ").trim_end_matches(['.', ','])
         );

@@ -82,7 +82,9 @@ impl<'a> Steps<'a> {
         }
         let text = "Kill the server. Its next start then needs a crash recovery.".to_owned();
         let kill = Step { text, run: shell.commands(Operation::Kill), branches: Vec::new(), ..stop.clone() };
-        stop.or_else("If the server still runs, and has logged nothing for five minutes:", vec![kill, self.collect()])
+        // The kill of a member can cost the quorum, so a new plan decides.
+        let steps = (!node.condition.is_member()).then_some(kill).into_iter().chain([self.collect()]).collect();
+        stop.or_else("If the server still runs, and has logged nothing for five minutes:", steps)
     }
 
     fn stop_without_fallback(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {

@@ -15,7 +15,8 @@ pub(crate) mod sst;
 mod timeout;
 
 pub use gcache::GcacheTargets;
-pub use port::listening_ports;
+pub(crate) use port::taken_ports;
+pub use port::{extra_port, listening_ports};
 
 use galera_rca_text::printable::sanitize;
 

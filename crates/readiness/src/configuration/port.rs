@@ -2,9 +2,18 @@
 
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::address::{HostAndPort, is_wildcard};
+use galera_rca_rules::schema::CaptureType;
 
 use crate::finding::CheckFinding;
 use crate::node_config::NodeConfig;
+
+/// The programs that listen for the server: itself and its socket unit.
+const SERVER_PROGRAMS: [&str; 3] = ["mariadbd", "mysqld", "systemd"];
+
+/// The programs that an SST script starts on the port for SSTs.
+const SST_PROGRAMS: [&str; 5] = ["socat", "nc", "rsync", "stunnel", "stunnel4"];
+
+const SST_PURPOSE: &str = "SST (wsrep_sst_receive_address)";
 
 /// A port that the node listens on.
 struct PortUse<'a> {
@@ -18,18 +27,14 @@ struct PortUse<'a> {
 
 /// Returns a finding for each pair of listeners that would bind the same port and address.
 pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
-    let mut ports = port_uses(node);
-    if let Some(extra) = node.server.get("extra_port") {
-        let (purpose, host) = ("administrators (extra_port)", ports[0].host.clone());
-        let port = extra.value.parse().ok().filter(|port| *port != 0);
-        ports.extend(port.map(|port| PortUse { port, purpose, host, line: Some(extra) }));
-    }
-
+    let ports = all_port_uses(node);
     let pairs = ports
         .iter()
         .enumerate()
         .flat_map(|(index, first)| ports[index + 1..].iter().map(move |second| (first, second)));
-    let clashes = pairs.filter(|(first, second)| first.port == second.port && hosts_overlap(first, second));
+    let clashes = pairs.filter(|(first, second)| {
+        first.port == second.port && hosts_overlap(first.host.as_deref(), second.host.as_deref())
+    });
     clashes
         .map(|(first, second)| {
             let mut lines: Vec<&ServerSetting> = [first.line, second.line].into_iter().flatten().collect();
@@ -46,14 +51,46 @@ pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
         .collect()
 }
 
+/// Returns a finding for each port of the node on which another program listens.
+pub(crate) fn taken_ports(node: &NodeConfig) -> Vec<CheckFinding> {
+    let mut findings = Vec::new();
+    for own in all_port_uses(node).iter().skip(usize::from(node.server.is_on("skip_networking"))) {
+        let taken = node.host.listeners.iter().flat_map(|list| &list.items).find_map(|listener| {
+            let (local, program) = (&listener.value.local, listener.value.program.as_ref()?);
+            let overlaps = hosts_overlap(own.host.as_deref(), Some(&local.address));
+            let is_own = SERVER_PROGRAMS.contains(&program.as_str())
+                || (own.purpose == SST_PURPOSE && SST_PROGRAMS.contains(&program.as_str()));
+            (local.port == own.port && overlaps && !is_own).then_some((listener, program))
+        });
+        let Some((listener, program)) = taken else { continue };
+
+        let finding = CheckFinding::new("port-taken", &node.name).with_line(&listener.line).with_settings(own.line);
+        let finding = finding.with_value("port", own.port, CaptureType::Port).with_text("purpose", own.purpose);
+        findings.push(finding.with_text("program", program));
+    }
+    findings
+}
+
+/// Returns the node's port for administrators, if it has one.
+pub fn extra_port(node: &NodeConfig) -> Option<u16> {
+    node.server.value("extra_port")?.parse().ok().filter(|port| *port != 0)
+}
+
+fn all_port_uses(node: &NodeConfig) -> Vec<PortUse<'_>> {
+    let mut ports = port_uses(node);
+    let (purpose, host, line) = ("administrators (extra_port)", ports[0].host.clone(), node.server.get("extra_port"));
+    ports.extend(extra_port(node).map(|port| PortUse { port, purpose, host, line }));
+    ports
+}
+
 /// Returns the node's ports for SQL, group communication, IST and SST, in that order.
 pub fn listening_ports(node: &NodeConfig) -> Vec<u16> {
     port_uses(node).iter().map(|listener| listener.port).collect()
 }
 
 /// Returns whether two listeners may bind the same address. Listeners on different addresses can share a port.
-fn hosts_overlap(first: &PortUse<'_>, second: &PortUse<'_>) -> bool {
-    match (&first.host, &second.host) {
+fn hosts_overlap(first: Option<&str>, second: Option<&str>) -> bool {
+    match (first, second) {
         (Some(first), Some(second)) => first == second || is_wildcard(first) || is_wildcard(second),
         _ => true,
     }
@@ -95,7 +132,7 @@ fn port_uses(node: &NodeConfig) -> Vec<PortUse<'_>> {
         },
         PortUse {
             port: port(&sst, 4444),
-            purpose: "SST (wsrep_sst_receive_address)",
+            purpose: SST_PURPOSE,
             host: host(&sst).filter(|host| !host.eq_ignore_ascii_case("auto")),
             line: receive,
         },

@@ -5,6 +5,7 @@
 //! their addresses, users and packet filters.
 
 mod addresses;
+mod boot;
 mod client_port;
 mod donor;
 mod failed_operation;
@@ -16,13 +17,15 @@ mod member;
 mod network;
 mod packages;
 mod plain_rules;
+mod resources;
 mod storage;
 mod transfer;
 
+pub use boot::obstacles_at_boot;
 pub use client_port::{is_client_port_closed, is_server_listening, lacks_client_listener};
 pub use failed_operation::{
     DEBIAN_START_SCRIPT, add_causes_of_errors, add_error_subjects, add_start_subjects, add_unit_subjects,
-    failed_calls_in, has_broken_option_link, is_path_of_start,
+    failed_calls_in, has_broken_option_link,
 };
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::sst_account::SstAccount;
@@ -30,6 +33,7 @@ pub use host::ignored_option_file;
 use member::Member;
 pub use network::{UnreachedHost, add_network_fault};
 pub use packages::replaced_option_file;
+pub use resources::unproven_resources;
 pub use storage::has_lost_its_data;
 
 use crate::{CheckFinding, NodeConfig};

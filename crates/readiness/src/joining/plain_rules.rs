@@ -155,12 +155,10 @@ fn judge_rule(host: &HostFacts, rule: &str, attempt: Attempt) -> Option<Verdict>
     let mut words = rule.split(' ').peekable();
     let is_incoming = attempt.direction == Direction::Incoming;
     let state = if attempt.is_reply { "established" } else { "new" };
-    let (mut has_port, mut has_peer) = (false, false);
     while let Some(word) = words.next() {
         let is_match = match word {
             "accept" | "ACCEPT" => return Some(Verdict::Accept),
-            // A rule against everything from a peer is a partition, which the logs describe better.
-            "drop" | "reject" | "DROP" | "REJECT" => return (has_port || !has_peer).then_some(Verdict::Block),
+            "drop" | "reject" | "DROP" | "REJECT" => return Some(Verdict::Block),
             "tcp" | "ip" | "ip6" | "ct" | "meta" | "l4proto" | "protocol" | "nexthdr" | "counter" | "log" | "-p"
             | "-j" => true,
             "-A" | "-m" | "packets" | "bytes" => words.next().is_some(),
@@ -173,11 +171,9 @@ fn judge_rule(host: &HostFacts, rule: &str, attempt: Attempt) -> Option<Verdict>
                 words.next().filter(|states| *states != "vmap")?.to_lowercase().contains(state)
             }
             "dport" | "--dport" | "--dports" | "sport" | "--sport" | "--sports" => {
-                has_port = true;
                 includes_port(words.next()?, attempt.port)? && word.contains("sport") == attempt.is_reply
             }
             "saddr" | "-s" | "daddr" | "-d" if matches!(word, "saddr" | "-s") == is_incoming => {
-                has_peer = true;
                 let is_negated = words.next_if_eq(&"!=").is_some();
                 includes_address(host, words.next()?, attempt.peer)? != is_negated
             }
@@ -301,6 +297,7 @@ mod tests {
             ("accept", "tcp dport 4567 accept;tcp dport 4567 drop", false),
             ("accept", "tcp dport 4567 drop;tcp sport 4567 drop", true),
             ("accept", "tcp sport 4567 drop", false),
+            ("accept", "ip saddr { 192.0.2.1, 192.0.2.2 } ip protocol tcp drop", true),
             ("accept", "tcp dport 22 accept;meta l4proto 6 reject with tcp reset", true),
             ("accept", "tcp dport 4567 drop;meta mark 1 drop", false),
         ];

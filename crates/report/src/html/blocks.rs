@@ -131,7 +131,11 @@ impl HtmlWriter<'_> {
                 @match item {
                     Item::Text(text) | Item::Entry(text) => p { (limit_text(text, self.shrink)) },
                     Item::Lead(text) => p.hint { (limit_text(text, self.shrink)) },
-                    Item::Quotation(lines) => @for line in lines.lines() { p { code { (line) } } },
+                    Item::Quotation(lines) => @for line in lines {
+                        @let (input, number) = line.source.as_ref().map(|(input, number)| (input, number)).unzip();
+                        p { code data-input=[input] data-line=[number] { (line.text) } }
+                    },
+                    Item::PlanLink(text) => p { a href="#recovery" { (text) } },
                     Item::Command(lines) => (command_block(lines)),
                     Item::Step(number, step, risk) => p { @if let Some(number) = number { (number) ". " } (step) (risk_badge(*risk)) },
                     Item::Evidence(diagnosis, _) => (render_evidence(diagnosis, &self.anchors, self.shrink)),

@@ -4,19 +4,15 @@ use galera_rca_document::printable::truncate_chars;
 use maud::{Html, html};
 
 use super::blocks::HtmlWriter;
-use super::limits::limit_text;
+use super::limits::{MAX_TABLE_ROWS, limit_text};
 use crate::labels::verdict_name;
-use crate::sections::{Block, Section, SectionKind};
+use crate::screen;
+use crate::sections::{Block, Section, SectionKind, incidents};
 use crate::ticket::{RedactionSummary, Ticket};
 
-/// Renders the summary, which is the first of `sections`, with links to the most important other ones.
+/// Renders the summary, with links to the most important `sections`.
 pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Html {
     let document = &writer.ticket.document;
-    // The first block is the headline, which is the heading of the page.
-    let blocks = sections.iter().take(1).flat_map(|summary| &summary.blocks).skip(1);
-    // The reader of the page has the plan, but may have neither the logs nor this program.
-    let has_plan = sections.iter().any(|section| matches!(section.kind, SectionKind::Recovery));
-    let is_next_command = |block: &Block<'_>| matches!(block, Block::Field(label, _) if label == "MORE");
 
     html! {
         header.first.(verdict_name(document.verdict)) {
@@ -29,16 +25,23 @@ pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -
                 (redaction_badge(&writer.ticket.redaction))
             }
             h1 { (limit_text(&document.headline.text, writer.shrink)) }
-            @for block in blocks {
-                @if has_plan && is_next_command(block) {
-                    div.field.field-more { b { "More " } div { p { a href="#recovery" { "The recovery steps" } " have all commands." } } }
-                } @else {
-                    (writer.block(block))
+            @for block in screen::page_fields(writer.ticket) {
+                @match &block {
+                    // It has the commands that print other parts of this page, to which the navigation links.
+                    Block::Field(label, _) if label == "MORE" => {}
+                    Block::Field(label, _) if label == "LATEST" => (render_latest_incidents(writer)),
+                    _ => (writer.block(&block)),
                 }
             }
             (render_navigation(sections))
         }
     }
+}
+
+/// Renders the latest incidents as a table, which keeps its columns in any font.
+fn render_latest_incidents(writer: &HtmlWriter<'_>) -> Html {
+    let table = incidents::table(screen::latest_incidents(&writer.ticket.document));
+    html! { div.field.field-latest { b { "Latest " } div { (writer.table(&table, MAX_TABLE_ROWS)) } } }
 }
 
 /// Renders the links to the most important sections.

@@ -75,9 +75,14 @@ impl FirstScreen<'_> {
         for lead in &document.leads {
             let place = lead.source.as_ref().map(|line| summary::cite(document, line));
             paragraphs.push(match (&lead.source, place) {
-                (Some(line), Some(place)) if lead.statement.is_empty() => {
-                    quote("| ", &place, "", &HighlightedMessage::new(&line.text, ""), QUOTATION_ROWS)
-                }
+                (Some(line), Some(place)) if lead.statement.is_empty() => quote(
+                    "| ",
+                    (&line.input, line.line),
+                    &place,
+                    "",
+                    &HighlightedMessage::new(&line.text, ""),
+                    QUOTATION_ROWS,
+                ),
                 (_, Some(place)) => Paragraph::new(TextKind::Prose, "- ", format!("{} See {place}.", lead.statement)),
                 (_, None) => Paragraph::new(TextKind::Prose, "- ", &*lead.statement),
             });
@@ -162,7 +167,7 @@ impl FirstScreen<'_> {
         let label = if line.note.is_empty() { String::new() } else { format!("{}: ", line.note) };
         let rows = if line.deciding.is_empty() { QUOTATION_ROWS } else { self.proof_rows };
         let message = HighlightedMessage::new(&line.text, &line.deciding);
-        vec![Paragraph::prose(statement), quote("| ", &source, &label, &message, rows)]
+        vec![Paragraph::prose(statement), quote("| ", (&line.input, line.line), &source, &label, &message, rows)]
     }
 
     /// Adds what only some faults have: further evidence, a crash, advice on the release, or an inconsistency vote.
@@ -184,7 +189,11 @@ impl FirstScreen<'_> {
         for line in diagnosis.evidence.iter().skip(1).take(MAX_LISTED - 1) {
             let label = if line.note.is_empty() { String::new() } else { format!("{}: ", line.note) };
             let (place, message) = (summary::cite(self.document, line), HighlightedMessage::new(&line.text, ""));
-            self.layout.add("CAUSE", Explanation, vec![quote("| ", &place, &label, &message, QUOTATION_ROWS)]);
+            self.layout.add(
+                "CAUSE",
+                Explanation,
+                vec![quote("| ", (&line.input, line.line), &place, &label, &message, QUOTATION_ROWS)],
+            );
         }
     }
 }

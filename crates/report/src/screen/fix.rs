@@ -1,8 +1,8 @@
 //! Adds FIX: the first steps of the plan with their commands, and where to go on.
 
-use super::FirstScreen;
 use super::layout::Priority::{Explanation, Fact, Stock};
 use super::layout::{Paragraph, TextKind, fits_one_row};
+use super::{FirstScreen, Placement};
 use crate::text::risk_suffix;
 use galera_rca_document::Document;
 use galera_rca_document::invocation::Inputs;
@@ -109,6 +109,9 @@ impl FirstScreen<'_> {
         };
         let is_piped = matches!(document.invocation.inputs, Inputs::Piped(_));
         let paragraphs = match (may_share_row, is_piped) {
+            _ if matches!(self.placement, Placement::AbovePlan { .. }) => {
+                vec![Paragraph::prose(lead_in), Paragraph::new(TextKind::PlanLink, "", "The recovery steps")]
+            }
             (true, true) => Paragraph::command(&format!("Save the input to a FILE. {lead_in}"), &command),
             (true, false) => Paragraph::command(lead_in, &command),
             (false, _) => {
@@ -140,7 +143,11 @@ impl FirstScreen<'_> {
         self.layout.add("FIX", Fact, indent_lines(TextKind::Command, margin, commands));
         self.layout.add("FIX", Fact, indent_lines(TextKind::Verbatim, margin, options));
 
-        if has_runbook && let Some(node) = &item.recommended {
+        let Some(node) = item.recommended.as_ref().filter(|_| has_runbook) else { return };
+        if self.placement == (Placement::AbovePlan { has_next_plan: true }) {
+            let link = Paragraph::new(TextKind::PlanLink, margin, format!("The steps that keep the data of {node}"));
+            self.layout.add("FIX", Fact, vec![link]);
+        } else {
             let command = self
                 .document
                 .invocation

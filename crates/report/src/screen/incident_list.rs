@@ -5,6 +5,7 @@ use super::layout::{Paragraph, TextKind};
 use super::{FirstScreen, REFERENCE_WIDTH};
 use crate::incidents::wording;
 use crate::text::LABEL_WIDTH;
+use galera_rca_document::Document;
 use galera_rca_document::incident::{Incident, IncidentKind};
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -25,8 +26,7 @@ impl FirstScreen<'_> {
         self.add_data();
 
         let number_width = document.incidents.len().to_string().len();
-        let unplanned = document.incidents.iter().rev().filter(|incident| incident.kind != IncidentKind::Planned);
-        for (index, incident) in unplanned.take(MAX_INCIDENTS).enumerate() {
+        for (index, incident) in latest_incidents(document).enumerate() {
             let priority = if index == 0 { Fact } else { Explanation };
             self.layout.add("LATEST", priority, list_incident(incident, number_width));
         }
@@ -54,6 +54,11 @@ impl FirstScreen<'_> {
         self.suggest("Complete list", document.invocation.command("incidents"));
         self.layout.add_text("MORE", Fact, "Add --incident NUMBER to this run for the details of one.");
     }
+}
+
+/// Iterates over the incidents that are listed, newest first.
+pub(crate) fn latest_incidents(document: &Document) -> impl Iterator<Item = &Incident> {
+    document.incidents.iter().rev().filter(|incident| incident.kind != IncidentKind::Planned).take(MAX_INCIDENTS)
 }
 
 /// Returns the two rows of an incident in a list whose numbers have up to `number_width` digits.

@@ -12,7 +12,7 @@ use textwrap::core::display_width;
 
 use crate::command::wrap_command;
 use crate::highlight::bold_marked_text;
-use crate::sections::{self, Item};
+use crate::sections::{self, Item, QuotedLine};
 use crate::text::{LABEL_WIDTH, TextOptions, diff_style, risk_suffix, wrap};
 
 /// The number of rows up to which remarks are added. A terminal of 24 rows also shows the command above them and the prompt
@@ -54,6 +54,8 @@ pub(super) enum TextKind {
     Command,
     /// A line to copy, which may be one of an option file and is never wrapped.
     Verbatim,
+    /// Words that link to the recovery steps of a page.
+    PlanLink,
 }
 
 /// Unescaped text that begins on a row of its own.
@@ -62,11 +64,13 @@ pub(super) struct Paragraph {
     pub marker: String,
     pub text: String,
     pub kind: TextKind,
+    /// For a quotation, the input that has the line, and its number there.
+    pub source: Option<(String, u64)>,
 }
 
 impl Paragraph {
     pub(super) fn new(kind: TextKind, marker: impl Into<String>, text: impl Into<String>) -> Self {
-        Self { marker: marker.into(), text: text.into(), kind }
+        Self { marker: marker.into(), text: text.into(), kind, source: None }
     }
 
     pub(super) fn prose(text: impl Into<String>) -> Self {
@@ -83,7 +87,7 @@ impl Paragraph {
 
     /// Returns the same content for Markdown and HTML, which do their own wrapping and escaping.
     fn into_items(self) -> Vec<Item<'static>> {
-        let Self { marker, text, kind } = self;
+        let Self { marker, text, kind, source } = self;
         let marker = marker.trim_start();
         let number = marker.strip_suffix(". ").and_then(|digits| digits.parse().ok());
         let numbered_lead_in = marker.split_once(". ").and_then(|(digits, words)| Some((digits.parse().ok()?, words)));
@@ -93,8 +97,11 @@ impl Paragraph {
             TextKind::Prose if number.is_some() => Item::Step(number, text, Risk::None),
             TextKind::Prose if marker == "- " => Item::Entry(text),
             TextKind::Prose => Item::Text(format!("{marker}{text}")),
-            TextKind::Quotation => Item::Quotation(bold_marked_text(vec![text], false).concat()),
-            TextKind::Diff => Item::Quotation(text),
+            TextKind::Quotation => {
+                Item::Quotation(vec![QuotedLine { text: bold_marked_text(vec![text], false).concat(), source }])
+            }
+            TextKind::Diff => Item::Quotation(vec![QuotedLine { text, source }]),
+            TextKind::PlanLink => Item::PlanLink(text),
             TextKind::Command | TextKind::Verbatim if marker.is_empty() => Item::Command(text),
             TextKind::Command if let Some((number, words)) = numbered_lead_in => {
                 return vec![Item::Step(Some(number), words.trim_end().to_owned(), Risk::None), Item::Command(text)];
@@ -116,7 +123,7 @@ impl Paragraph {
 
         let as_command = |row: &String| options.paint(AnsiColor::Cyan.on_default(), row);
         let rows = match self.kind {
-            TextKind::Prose => wrap(&text, width),
+            TextKind::Prose | TextKind::PlanLink => wrap(&text, width),
             TextKind::Step(risk) => wrap(&(text + &risk_suffix(risk)), width),
             TextKind::Diff => vec![options.paint(diff_style(&text), &text)],
             TextKind::Quotation => bold_marked_text(wrap(&text, width), options.color),
@@ -212,7 +219,11 @@ impl ScreenLayout {
         for block in self.blocks {
             let mut items = Vec::from_iter(block.paragraphs.into_iter().flat_map(Paragraph::into_items));
             items.dedup_by(|later, earlier| match (earlier, later) {
-                (Item::Quotation(lines), Item::Quotation(line)) | (Item::Command(lines), Item::Command(line)) => {
+                (Item::Quotation(lines), Item::Quotation(more)) => {
+                    lines.append(more);
+                    true
+                }
+                (Item::Command(lines), Item::Command(line)) => {
                     lines.extend(["\n", line]);
                     true
                 }

@@ -24,6 +24,7 @@ use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document};
 use galera_rca_model::state::OperationalState;
+pub(crate) use incident_list::latest_incidents;
 use layout::Priority::{Check, Explanation, Fact};
 pub(crate) use layout::REFERENCE_WIDTH;
 use layout::{Paragraph, ScreenLayout};
@@ -32,6 +33,7 @@ use super::incidents::wording;
 use super::sections::Block;
 use super::summary;
 use super::text::{TextOptions, verdict_style};
+use super::ticket::Ticket;
 
 /// Maximum number of further diagnoses or harmless messages that are listed.
 const MAX_LISTED: usize = 4;
@@ -47,6 +49,11 @@ const QUOTATION_ROWS: usize = 2;
 enum Placement {
     Alone,
     InFullReport,
+    /// At the top of a page that has the recovery steps. Its reader may have neither the logs nor this program.
+    AbovePlan {
+        /// Whether the page also has the plan that follows the recommendation for a decision.
+        has_next_plan: bool,
+    },
 }
 
 /// Writes the first screen.
@@ -67,6 +74,14 @@ pub(crate) fn blocks(document: &Document) -> Vec<Block<'_>> {
     let mut blocks = vec![Block::Headline(document.headline.label, &document.headline.text)];
     blocks.extend(lay_out(document, Placement::InFullReport).into_fields());
     blocks
+}
+
+/// Returns the fields of the first screen for the top of the page of `ticket`.
+pub(crate) fn page_fields(ticket: &Ticket) -> Vec<Block<'static>> {
+    let has_next_plan = ticket.runbooks.iter().any(|plan| !plan.continuation.is_empty());
+    let placement =
+        if ticket.runbooks.is_empty() { Placement::InFullReport } else { Placement::AbovePlan { has_next_plan } };
+    lay_out(&ticket.document, placement).into_fields()
 }
 
 /// Returns the choices that make the first screen of `document` fit a terminal.

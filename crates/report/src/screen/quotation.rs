@@ -9,10 +9,11 @@ use galera_rca_document::printable::truncate_chars;
 /// Limits the file name and the line number of a quotation.
 const MAX_PLACE_CHARS: usize = 48;
 
-/// Quotes a message after its citation, `place`. `label` precedes the message. The message is
-/// shortened to `min_rows`, or to the rows that its decisive words need.
+/// Quotes the message at an input and a line number after its citation, `place`. `label` precedes the message. The message
+/// is shortened to `min_rows`, or to the rows that its decisive words need.
 pub(super) fn quote(
     marker: &str,
+    (input, line): (&str, u64),
     place: &str,
     label: &str,
     message: &HighlightedMessage,
@@ -26,5 +27,6 @@ pub(super) fn quote(
     let height = |text: &str| wrap(&full_text(text), REFERENCE_WIDTH - MARGIN).len();
     let rows = height(&message.decisive_only()).clamp(min_rows, MAX_ROWS);
     let text = full_text(&message.shorten_to_fit(|text| height(text) <= rows));
-    Paragraph::new(TextKind::Quotation, marker, truncate_chars(&text, MAX_ROWS * REFERENCE_WIDTH))
+    let paragraph = Paragraph::new(TextKind::Quotation, marker, truncate_chars(&text, MAX_ROWS * REFERENCE_WIDTH));
+    Paragraph { source: Some((input.to_owned(), line)), ..paragraph }
 }

@@ -61,7 +61,7 @@ impl FirstScreen<'_> {
 
         let place = format!("{}:{}", summary::short_file_name(document, &error.input), error.line);
         let message = HighlightedMessage::new(&error.text, "");
-        let quotation = quote("", &place, "Unrecognized error: ", &message, QUOTATION_ROWS);
+        let quotation = quote("", (&error.input, error.line), &place, "Unrecognized error: ", &message, QUOTATION_ROWS);
         self.layout.add("ALSO", Explanation, vec![quotation]);
     }
 

@@ -36,9 +36,17 @@ pub(crate) fn list(document: &Document) -> Section<'_> {
         blocks.push(field(label, sentences.into_iter().map(if has_several { Item::Entry } else { Item::Text })));
     }
 
+    blocks.push(Block::Table(table(&document.incidents)));
+
+    let title = format!("{}{}", wording::count_incidents(document), document.time_zone_suffix());
+    Section::new(SectionKind::Incidents, title, blocks)
+}
+
+/// Returns a table with one row for each incident.
+pub(crate) fn table<'a>(incidents: impl IntoIterator<Item = &'a Incident>) -> Table<'a> {
     let mut table = new_table("incidents", &["#", "start", "duration", "impact", "data", "root cause"]);
     table.keeps_last_rows = true;
-    for incident in &document.incidents {
+    for incident in incidents {
         table.rows.push(vec![
             count(incident.number),
             Cell(format_time(incident.from), CellKind::Time(incident.from)),
@@ -48,10 +56,7 @@ pub(crate) fn list(document: &Document) -> Section<'_> {
             Cell(wording::title(incident), CellKind::Incident(incident.number)),
         ]);
     }
-    blocks.push(Block::Table(table));
-
-    let title = format!("{}{}", wording::count_incidents(document), document.time_zone_suffix());
-    Section::new(SectionKind::Incidents, title, blocks)
+    table
 }
 
 /// Lists the worst incidents of a period.

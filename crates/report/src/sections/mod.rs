@@ -126,7 +126,9 @@ pub(crate) enum Item<'a> {
     /// Commands or option lines that the user copies unchanged.
     Command(String),
     /// Lines of an input after their places, or the lines of a diff.
-    Quotation(String),
+    Quotation(Vec<QuotedLine>),
+    /// Words that link to the recovery steps. Only a page has them.
+    PlanLink(String),
     /// A step of a fix, with its number if there are several.
     Step(Option<usize>, String, Risk),
     /// The lines to show from the evidence of a diagnosis.
@@ -134,6 +136,20 @@ pub(crate) enum Item<'a> {
     Outcome(&'a CheckOutcome),
     /// Sources of a rule, whose URLs may be links.
     Sources(&'a [String]),
+}
+
+/// One line of a quotation.
+pub(crate) struct QuotedLine {
+    pub text: String,
+    /// The input that has the line, and its number there.
+    pub source: Option<(String, u64)>,
+}
+
+impl QuotedLine {
+    /// Returns the texts of `lines`, each on a line of its own.
+    pub(crate) fn join(lines: &[Self]) -> String {
+        Vec::from_iter(lines.iter().map(|line| line.text.as_str())).join("\n")
+    }
 }
 
 /// Rows with a header.
@@ -198,7 +214,7 @@ fn field<'a>(label: &str, items: impl IntoIterator<Item = Item<'a>>) -> Block<'a
         Item::Text(text) | Item::Entry(text) | Item::Lead(text) | Item::Command(text) => !text.trim().is_empty(),
         Item::Evidence(_, lines) => !lines.is_empty(),
         Item::Sources(sources) => !sources.is_empty(),
-        Item::Step(..) | Item::Outcome(_) | Item::Quotation(_) => true,
+        Item::Step(..) | Item::Outcome(_) | Item::Quotation(_) | Item::PlanLink(_) => true,
     };
     Block::Field(label.to_owned(), items.into_iter().filter(has_content).collect())
 }

@@ -1,5 +1,6 @@
 //! Reads the fields of a queued event that alerts and log records show.
 
+use galera_rca_diagnosis::follow::event::{Change, Resolution};
 use galera_rca_rules::schema::Severity;
 use serde::Deserialize;
 
@@ -25,7 +26,9 @@ pub(super) struct AlertEvent {
     pub kind: AlertKind,
     pub severity: Option<Severity>,
     pub confidence: Option<f64>,
-    title: String,
+    pub number: u64,
+    pub cluster: Option<String>,
+    pub title: String,
     effect: String,
     impact: String,
     node: String,
@@ -37,8 +40,9 @@ pub(super) struct AlertEvent {
     fix: Option<Fix>,
     first_seen: Option<String>,
     diagnosis_id: String,
-    news: String,
-    resolution: Option<String>,
+    pub news: String,
+    pub resolution: Option<Resolution>,
+    pub change: Option<Change>,
 }
 
 #[derive(Default, Deserialize)]
@@ -90,7 +94,7 @@ impl AlertEvent {
             ("first_seen", self.first_seen.as_deref().unwrap_or_default()),
             ("diagnosis_id", self.diagnosis_id.as_str()),
             ("news", self.news.as_str()),
-            ("resolution", self.resolution.as_deref().unwrap_or_default()),
+            ("resolution", self.resolution.map_or("", Resolution::as_str)),
         ];
         details.retain(|(_, value)| !value.is_empty());
         details

@@ -2,6 +2,7 @@
 
 mod alert;
 pub mod alertmanager;
+pub mod chat;
 pub mod message;
 pub mod otlp;
 pub mod queue;

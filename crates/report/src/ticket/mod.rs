@@ -39,6 +39,25 @@ pub struct Ticket {
 }
 
 impl Ticket {
+    /// Returns the ticket as JSON.
+    ///
+    /// This function and [`Self::from_json`] are not generic, so that the large conversions are compiled once, and not in
+    /// the crates that are optimized for speed.
+    ///
+    /// # Errors
+    /// A value has no form in JSON.
+    pub fn to_json(&self) -> serde_json::Result<serde_json::Value> {
+        serde_json::to_value(self)
+    }
+
+    /// Reads what [`Self::to_json`] returns.
+    ///
+    /// # Errors
+    /// `json` is not a ticket.
+    pub fn from_json(json: serde_json::Value) -> serde_json::Result<Self> {
+        serde_json::from_value(json)
+    }
+
     /// Creates an unredacted ticket.
     pub fn new(document: Document, files: Vec<StoredFile>, excerpts: Vec<Excerpt>) -> Self {
         let runbooks = Vec::from_iter(document.plan.clone());

@@ -61,7 +61,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("du", "-a -b -c -h -k -m -s -x -d: --apparent-size --exclude= --max-depth=", "FILE..."),
     automatic("find", "-H -L !-maxdepth: -mindepth: -name: -printf: -type:", "FILE..."),
     automatic("findmnt", "-D -l -n -o: -O: -s -t: -T:", "FILE..."),
-    automatic("firewall-cmd", "--list-all --list-ports --list-services --state --zone=", ""),
+    automatic("firewall-cmd", "--list-all --list-ports --list-services --permanent --state --zone=", ""),
     automatic("free", "-b -g -h -k -m -t -w", ""),
     automatic("fuser", "-a -m -u -v", "FILE..."),
     manual("galera_recovery", "", "", "it starts a server"),

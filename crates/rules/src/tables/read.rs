@@ -95,7 +95,7 @@ impl<T: DeserializeOwned> TableFile<T> {
 }
 
 /// The configuration checks, in one file per topic.
-pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 15] = [
+pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 16] = [
     TableFile::new("rules/tables/checks/server.toml"),
     TableFile::new("rules/tables/checks/address.toml"),
     TableFile::new("rules/tables/checks/provider.toml"),
@@ -110,6 +110,7 @@ pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 15] = [
     TableFile::new("rules/tables/checks/network.toml"),
     TableFile::new("rules/tables/checks/packages.toml"),
     TableFile::new("rules/tables/checks/failed_operation.toml"),
+    TableFile::new("rules/tables/checks/restart.toml"),
     TableFile::new("rules/tables/checks/upgrade.toml"),
 ];
 /// The stall indicators and the stall rules.

@@ -37,15 +37,16 @@ pub(crate) fn totals(
 ) -> (Option<IncidentTotals>, Vec<IncidentTotals>) {
     let of_members = model.logs().iter().filter(|log| log.is_member() && log.cluster != ClusterId::MAIN);
     let others = BTreeSet::from_iter(of_members.map(|log| log.cluster));
-    let totals_of = |cluster| totals_of_cluster(table, model, cluster, incidents, diagnoses, read);
+    let forgotten_until = model.forgotten_until(table);
+    let totals_of = |cluster| totals_of_cluster(model, cluster, forgotten_until, incidents, diagnoses, read);
     (totals_of(ClusterId::MAIN), others.into_iter().filter_map(totals_of).collect())
 }
 
 /// Returns the totals of one cluster, or `None` if its logs have no timestamps in the requested time range.
 fn totals_of_cluster(
-    table: &RuleTable,
     model: &ClusterModel<'_>,
     cluster: ClusterId,
+    forgotten_until: Option<NaiveDateTime>,
     incidents: &[Incident],
     diagnoses: &[Diagnosis],
     read: ReadSummary,
@@ -61,7 +62,6 @@ fn totals_of_cluster(
         return None;
     }
 
-    let forgotten_until = model.forgotten_until(table);
     let confirmed_until = model.end_of_confirmed_time(cluster);
     let retained = Period {
         from: covered.from.max(forgotten_until.unwrap_or(start)),

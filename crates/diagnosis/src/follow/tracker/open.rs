@@ -1,5 +1,7 @@
 //! Remembers what the user has been told about one open incident, and reports the rest.
 
+use std::collections::BTreeMap;
+
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::id::short_hash;
 use galera_rca_document::incident::{EventKind, KeyEvent};
@@ -22,6 +24,9 @@ const MAX_REMEMBERED: usize = 200;
 /// A chain gives the events of several nodes within this time the time of the first.
 const MAX_EVENT_SHIFT: TimeDelta = TimeDelta::seconds(5);
 
+/// The shortest time between two lines that count the failed starts of a node.
+const REPETITION_INTERVAL: TimeDelta = TimeDelta::minutes(1);
+
 /// An incident between its `opened` and its `resolved` event.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct OpenIncident {
@@ -43,10 +48,13 @@ pub(super) struct OpenIncident {
     had_observer: bool,
     /// An outage of the whole cluster that ended by this cluster time is no news.
     outages_known_until: Option<NaiveDateTime>,
-    /// The first sentence of the latest FIX that was reported, and the number of causes that were known at that time.
+    /// The first repair of the latest FIX that was reported, and the number of causes that were known at that time.
     next_step: (String, usize),
-    /// The first sentence of a different FIX, and since when it has applied.
+    /// The first repair of a different FIX, and since when it has applied.
     pending_step: Option<(String, NaiveDateTime)>,
+    /// For each node, the number of failed starts that has been reported, and when.
+    #[serde(default)]
+    failed_starts: BTreeMap<NodeId, (usize, NaiveDateTime)>,
 }
 
 impl OpenIncident {
@@ -68,6 +76,7 @@ impl OpenIncident {
             outages_known_until,
             next_step,
             pending_step,
+            failed_starts: BTreeMap::new(),
         };
         open.refresh(observed, level);
         open.record_block(observed);
@@ -130,13 +139,15 @@ impl OpenIncident {
         }
 
         if let Some(remark) = observed.remark.clone().filter(|remark| remember(&mut self.remarks, remark.clone())) {
-            let (at, incident) = (event_time(input.now), Some(self.status.number));
-            let notice = IncidentNotice { schema: SCHEMA, at, incident, kind: None, nodes: Vec::new(), text: remark };
-            events.push(FollowEvent::Event(notice));
+            events.push(self.notice(Vec::new(), remark, input.now));
+        }
+        for node in &observed.status.nodes_out {
+            events.extend(self.report_failed_starts(node, observed, input.now));
         }
 
         let mut changes = Vec::new();
         changes.extend(self.effect_news(&before, observed, is_worse).map(|news| (Change::Effect, news)));
+        let is_routine = self.has_only_returns(&before) && observed.restored_at <= self.outages_known_until;
         self.outages_known_until = self.outages_known_until.max(observed.restored_at);
         if is_worse {
             changes.push((Change::Worse, observed.details.impact.clone()));
@@ -151,6 +162,7 @@ impl OpenIncident {
             self.updates += 1;
             let mut event = self.event("updated", Some(observed), news, input.now);
             event.change = Some(change);
+            event.is_routine = is_routine && change == Change::Effect;
             event.revises = is_revised.then(|| before.rule.clone());
             events.push(FollowEvent::Updated(event));
         }
@@ -164,6 +176,40 @@ impl OpenIncident {
         let is_last_out = self.had_observer && !observed.has_observer && effect == Impact::NodeOut;
         let has_worse_effect = effect != before.effect && (effect > self.worst_effect || effect >= Impact::SplitBrain);
         self.status.pages != before.pages || (self.status.pages && (is_last_out || has_worse_effect))
+    }
+
+    /// Returns whether the cluster served `before`, and no further node is absent now.
+    fn has_only_returns(&self, before: &IncidentStatus) -> bool {
+        let was_absent = |node| before.nodes_out.contains(node) || before.nodes_missing.contains(node);
+        before.effect <= Impact::NodeOut
+            && matches!(self.status.effect, Impact::None | Impact::NodeOut)
+            && self.status.nodes_out.iter().chain(&self.status.nodes_missing).all(was_absent)
+    }
+
+    /// Returns a line with the number of failed starts of `node`, if that has grown and the last such line is old enough.
+    fn report_failed_starts(
+        &mut self,
+        node: &NodeId,
+        observed: &ObservedIncident,
+        now: NaiveDateTime,
+    ) -> Option<FollowEvent> {
+        let is_own = |event: &&KeyEvent| event.kind == EventKind::FailedStart && event.nodes.contains(node);
+        let first = observed.events.iter().find(is_own)?;
+        let count = observed.events.iter().filter(is_own).map(|event| event.count).sum();
+        let (reported, reported_at) = *self.failed_starts.entry(node.clone()).or_insert((count, now));
+        if count <= reported || (now - reported_at).abs() < REPETITION_INTERVAL {
+            return None;
+        }
+
+        self.failed_starts.insert(node.clone(), (count, now));
+        let since = first.at.map(|at| format!(" since {}", at.format_time())).unwrap_or_default();
+        Some(self.notice(vec![node.clone()], format!("{node} has failed to start {count} times{since}"), now))
+    }
+
+    /// Returns a line about this incident that is no event of its chain.
+    fn notice(&self, nodes: Vec<NodeId>, text: String, now: NaiveDateTime) -> FollowEvent {
+        let (at, incident) = (event_time(now), Some(self.status.number));
+        FollowEvent::Event(IncidentNotice { schema: SCHEMA, at, incident, kind: None, nodes, text })
     }
 
     /// Describes restored service, or a change since `earlier` that is not for the worse.
@@ -252,7 +298,7 @@ impl OpenIncident {
 
     /// Records that CHECK and FIX are being reported.
     fn record_step(&mut self, observed: &ObservedIncident) {
-        let step = first_step(observed).unwrap_or_default().to_owned();
+        let step = first_step(observed).unwrap_or_default();
         (self.next_step, self.pending_step) = ((step, self.causes.len()), None);
     }
 
@@ -267,9 +313,9 @@ impl OpenIncident {
         let since = self
             .pending_step
             .take()
-            .filter(|(text, _)| text == step)
+            .filter(|(pending, _)| *pending == step)
             .map_or(input.now, |(_, since)| since.min(input.now));
-        self.pending_step = Some((step.to_owned(), since));
+        self.pending_step = Some((step, since));
         let is_retry = observed.is_recovering && *cause_count == self.causes.len();
         input.has_lasted(since, if is_retry { MAX_RETRY_TIME } else { NEXT_STEP_DELAY })
     }
@@ -329,19 +375,24 @@ impl OpenIncident {
             resolution: None,
             revises: None,
             news,
+            is_routine: false,
             details: observed.map(|observed| observed.details.clone()).unwrap_or_default(),
         })
     }
 }
 
-/// Identifies the first repair in FIX. The precautions around it change with every state of a node, and so do the nodes
-/// that are left to start.
-fn first_step(observed: &ObservedIncident) -> Option<&str> {
+/// Identifies what the reader must do first, or returns `None` if that is only to wait. The precautions around a repair
+/// change with every state of a node, and so do its wording and the nodes that are left to start.
+fn first_step(observed: &ObservedIncident) -> Option<String> {
     let item = observed.details.fix.as_ref()?.first_repair()?;
-    Some(match item.action {
-        Action::Start | Action::Wait => "join",
-        _ => &item.text,
-    })
+    match item.action {
+        Action::Wait | Action::Verify => None,
+        Action::Start => Some("join".to_owned()),
+        Action::Collect => Some("collect".to_owned()),
+        // Only the text tells two repairs on one node apart.
+        Action::Fix => Some(item.text.clone()),
+        action => Some(format!("{action:?} {}", format_name_list(&item.nodes))),
+    }
 }
 
 /// Tells FIX up to its first repair, which must not be done without the checks that precede it.

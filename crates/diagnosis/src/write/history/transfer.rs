@@ -1,5 +1,7 @@
 //! Describes the state transfers of the cluster model for the document.
 
+use std::collections::BTreeSet;
+
 use std::collections::BTreeMap;
 
 use galera_rca_document::history::{Transfer, TransferFailure, TransferStep};
@@ -23,7 +25,9 @@ const MAX_STEPS_PER_TRANSFER: usize = 40;
 
 /// Returns the most recent state transfers in the order of their requests.
 pub(super) fn collect_transfers(model: &ClusterModel<'_>) -> Vec<Transfer> {
-    let all_transfers = model.transfers();
+    let clusters = BTreeSet::from_iter(model.logs().iter().map(|log| log.cluster));
+    let mut all_transfers = Vec::from_iter(clusters.into_iter().flat_map(|cluster| model.transfers(cluster)));
+    all_transfers.sort_by_key(|transfer| transfer.requested_at);
     let first = all_transfers.len().saturating_sub(MAX_TRANSFERS);
     let mut transfers: Vec<Transfer> =
         all_transfers[first..].iter().map(|transfer| build_transfer(model, transfer)).collect();

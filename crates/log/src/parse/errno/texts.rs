@@ -67,7 +67,7 @@ impl Errno {
     }
 
     /// Returns the errno with this symbol, such as `EACCES`, or `None` if the symbol is unknown.
-    pub(crate) fn from_symbol(symbol: &[u8]) -> Option<Self> {
+    pub fn from_symbol(symbol: &[u8]) -> Option<Self> {
         let number = SYMBOLS_AND_TEXTS
             .iter()
             .position(|name| name.is_some_and(|(known_symbol, _)| known_symbol.as_bytes() == symbol))?;

@@ -78,8 +78,7 @@ impl Steps<'_> {
         steps.push(Saver::or_force_recovery(start, |options| saver.start_reader(options)));
 
         let write = Command::fill(&format!("galera-rca compare {cluster} --merge-from {side} -o {{file}}"), &values);
-        let text =
-            format!("Write the rows that the cluster lacks to {file}. Run this where you run `galera-rca collect`.");
+        let text = format!("Write the rows that the cluster lacks to {file}. Run this where you collect the evidence.");
         steps.push(
             Step::new(Rejoin, Action::Merge, text).once_for(std::slice::from_ref(node)).running([write], Risk::None),
         );
@@ -146,8 +145,8 @@ impl Steps<'_> {
         }
 
         let text = format!(
-            "Count the rows in which the sides differ. Those \"to insert\" are the ones that {} lacks. Run this where you run \
-             `galera-rca collect`.",
+            "Count the rows in which the sides differ. Those \"to insert\" are the ones that {} lacks. Run this where you \
+             collect the evidence.",
             first.id
         );
         let outcome = "If it fails, decide by the positions and by where the clients wrote.";

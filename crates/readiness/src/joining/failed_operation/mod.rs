@@ -12,13 +12,14 @@ mod subjects;
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::failed_operation::FailedOperation;
-use galera_rca_rules::tables::StartupOutcome;
+use galera_rca_rules::tables::{StartupOutcome, config_check};
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
-pub use path_fault::{has_broken_option_link, is_path_of_start};
+pub use path_fault::has_broken_option_link;
 pub use subjects::{DEBIAN_START_SCRIPT, add_error_subjects, add_start_subjects, add_unit_subjects, failed_calls_in};
 
 use super::member::{Member, possible_donors};
+use super::{boot, resources};
 use crate::setting_line::{SettingLine, has_options_changed_since, is_modified_since_good_start};
 use crate::{CheckFinding, CitedFileLine, NodeConfig};
 
@@ -34,8 +35,8 @@ struct Service<'a> {
 }
 
 /// Adds the obstacle that each of the `operations` has met, and those of the option files that a stopped or standalone
-/// server cannot read. All paths are checked for a node that is about to be restarted. An obstacle that the other `findings` have shown already takes precedence, and
-/// explains the error if it has the same line or path.
+/// server cannot read. An obstacle that the other `findings` have shown already takes precedence, and explains the error if
+/// it has the same line or path. Then adds the resources that the next start could not open.
 pub fn add_causes_of_errors(
     findings: &mut Vec<CheckFinding>,
     nodes: &[NodeConfig],
@@ -48,9 +49,6 @@ pub fn add_causes_of_errors(
         if let Some(finding) = path_fault::check_option_files(&service).filter(|_| !member.is_serving) {
             findings.retain(|other| !finding.supersedes(other));
             findings.push(finding);
-        }
-        if member.config.is_restarting {
-            findings.extend(path_fault::check_paths_of_start(&service));
         }
 
         let Some(operation) = operations.iter().find(|operation| operation.node == member.name()) else { continue };
@@ -79,10 +77,32 @@ pub fn add_causes_of_errors(
             better.first_error = finding.first_error;
         }
     }
+    for member in &members {
+        add_unusable_resources(findings, &Service::new(member, &members, model));
+    }
+}
+
+/// Adds the faults of the resources of a start. One with an obstacle of the same category on the node is left out, because
+/// that obstacle usually is the same fault.
+fn add_unusable_resources(findings: &mut Vec<CheckFinding>, service: &Service<'_>) {
+    let group = |finding: &CheckFinding| match config_check(finding.check_id)?.category.as_str() {
+        _ if finding.condition() == Some("paths-usable") => Some("storage"),
+        _ if matches!(finding.condition(), Some("cluster-address" | "distinct-ports")) => Some("connectivity"),
+        "permissions" => Some("storage"),
+        category => Some(category),
+    };
+    let known = findings.iter().filter(|other| other.is_error() && other.node.contains(&service.config().id()));
+    let known = Vec::from_iter(known.filter_map(group));
+
+    for finding in path_fault::check_paths_of_start(service).into_iter().chain(resources::findings(service.member)) {
+        if group(&finding).is_none_or(|own| !known.contains(&own)) {
+            findings.push(CheckFinding { awaits_start: true, ..finding });
+        }
+    }
 }
 
 /// Returns the user that the unit or else the option files give to the server.
-fn service_user(node: &NodeConfig) -> &str {
+pub(super) fn service_user(node: &NodeConfig) -> &str {
     let of_unit = node.host.unit_property("User").map(|property| property.value.value.as_str());
     of_unit.filter(|user| *user != "root").or(node.server.value("user")).unwrap_or("mysql")
 }
@@ -106,7 +126,10 @@ impl<'a> Service<'a> {
         if operation.joiner.is_some() {
             return path_fault::check_failed_call(self, operation);
         }
-        directives::check(self, operation)
+        let is_port_taken = operation.failed_call().errno.is_some_and(|errno| errno.matches_any("EADDRINUSE"));
+        boot::check_socket_unit(self.config())
+            .filter(|_| is_port_taken)
+            .or_else(|| directives::check(self, operation))
             .or_else(|| path_fault::check_failed_call(self, operation))
             .or_else(|| path_fault::check_late_mount(self, operation))
             .or_else(|| path_fault::check_resolver(self, operation))

@@ -10,6 +10,7 @@ use galera_rca_node::configuration::load::OPTION_FILES;
 use galera_rca_node::host_facts::{Component, HostFacts, OperationKind, WalkEnd};
 use galera_rca_node::storage::is_full;
 
+use super::super::resources::start_paths;
 use super::subjects::{RESOLVER_FILES, paths_of};
 use super::{Service, path_repair};
 use crate::CheckFinding;
@@ -21,21 +22,8 @@ use crate::setting_line::{SettingLine, unix_time};
 /// The options without which a server starts outside its cluster.
 const GALERA_OPTIONS: [&str; 3] = ["wsrep_on", "wsrep_provider", "wsrep_cluster_address"];
 
-/// The beginnings of the names of the options, other than those for data, without whose paths a server does not start.
-const START_OPTIONS: [&str; 12] = [
-    "basedir",
-    "file_key_management_file",
-    "init_file",
-    "log_error",
-    "pid_file",
-    "plugin_dir",
-    "secure_file_priv",
-    "socket",
-    "ssl_ca",
-    "ssl_cert",
-    "ssl_key",
-    "tmpdir",
-];
+/// The directories that the packaged units create before they start the server.
+const RUNTIME_DIRECTORIES: [&str; 2] = ["/run/mysqld", "/run/mariadb"];
 
 /// Why the server cannot use a path.
 pub(super) enum PathFault<'a> {
@@ -264,22 +252,21 @@ pub(super) fn check_option_files(service: &Service<'_>) -> Option<CheckFinding> 
     })
 }
 
-/// Returns whether the paths of a setting are checked before a restart. The checks of TLS cover those of the provider.
-pub fn is_path_of_start(setting: &SettingLine<'_>) -> bool {
-    let is_listed = START_OPTIONS.iter().any(|start| setting.name.starts_with(start));
-    (setting.locates_data() || is_listed) && !setting.name.starts_with("socket.")
-}
-
-/// Checks the paths that the next start needs, before any error names one.
+/// Checks the paths without which the next start fails, before any error names one.
 pub(super) fn check_paths_of_start(service: &Service<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
-    for setting in service.settings.iter().filter(|setting| is_path_of_start(setting)) {
-        // The server creates a missing file, but no directory.
-        let is_directory = setting.name.ends_with("dir") || setting.name.ends_with("directory");
-        for path in &setting.paths {
-            let fault_of = |access| FailedUse { path, access, errno: None, is_file: false }.find_fault(service);
-            let fault = fault_of(setting.access()).or_else(|| fault_of(Access::Read).filter(|_| is_directory));
-            findings.extend(fault.map(|fault| path_repair::to_finding(service, path, &fault, Some(setting))));
+    for own in start_paths(service.config(), &service.settings).iter().filter(|own| own.is_required) {
+        let fault_of = |access, errno| FailedUse { path: &own.path, access, errno, is_file: false }.find_fault(service);
+        let of_volume = |symbol: &str| fault_of(Access::Write, Errno::from_symbol(symbol.as_bytes()));
+        let fault = fault_of(own.access, None)
+            .or_else(|| fault_of(Access::Read, None).filter(|_| own.must_exist()))
+            .or_else(|| ["EROFS", "ENOSPC"].into_iter().filter(|_| own.access == Access::Write).find_map(of_volume));
+
+        match fault {
+            Some(PathFault::Missing(part)) if RUNTIME_DIRECTORIES.iter().any(|own| part.path == Path::new(own)) => {}
+            fault => {
+                findings.extend(fault.map(|fault| path_repair::to_finding(service, &own.path, &fault, own.setting)))
+            }
         }
     }
     findings

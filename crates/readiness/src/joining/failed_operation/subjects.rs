@@ -9,6 +9,7 @@ use galera_rca_model::unusual::has_failure_word;
 use galera_rca_node::configuration::load::OPTION_FILES;
 use galera_rca_node::host_facts::{Scope, join_lexically};
 
+use super::super::resources;
 use super::service_user;
 use crate::NodeConfig;
 use crate::setting_line::{KEY_FILE_OPTION, SettingKind, SettingLine};
@@ -62,19 +63,24 @@ pub fn add_start_subjects(node: &NodeConfig, scope: &mut Scope) {
     scope.accessed_paths.extend(usable(files.map(PathBuf::from)).into_iter().chain(usable(named)));
     scope.users.insert(service_user(node).to_owned());
 
+    resources::add_subjects(node, scope, |paths| usable(paths).into_iter().collect());
+
     // Their times show a renewal.
     scope.paths.extend(usable(SettingLine::key_and_certificate_paths(node)));
     let key_file = SettingLine::all(node).into_iter().filter(|setting| setting.name == KEY_FILE_OPTION);
     scope.key_file = usable(key_file.flat_map(|setting| setting.paths)).pop_first();
 }
 
-/// Adds what the facts about the unit of `node` call for: its drop-ins, the paths in them, and its user.
+/// Adds what the facts about the unit of `node` call for: its drop-ins, the paths in them, and its user. Also adds its
+/// last binary log.
 pub fn add_unit_subjects(node: &NodeConfig, scope: &mut Scope) {
     let mut settings = SettingLine::all(node);
     settings.retain(SettingLine::is_in_unit);
     let directives = settings.iter().filter(|setting| setting.kind == SettingKind::Directive);
     scope.paths.extend(usable(directives.map(|setting| PathBuf::from(setting.file))));
     scope.accessed_paths.extend(usable(settings.into_iter().flat_map(|setting| setting.paths)));
+    let last_log = node.host.last_binary_log.iter().flat_map(|list| &list.items);
+    scope.accessed_paths.extend(usable(last_log.map(|last| PathBuf::from(&last.value))));
 
     let user = service_user(node);
     if node.host.user_groups.is_some() && node.host.groups(user).is_err() {

@@ -47,6 +47,8 @@ pub(super) enum Ssh {
 pub(super) struct Path<'a> {
     pub from: usize,
     pub to: usize,
+    /// The name of `to` gives an address that its host does not have, and no gateway translates its address.
+    pub is_misnamed: bool,
     /// The network of `from` excludes `to`, although that of `to` includes `from`.
     pub is_outside_prefix: bool,
     /// `to` is in the network of an interface of `from`, but the route uses another interface, or there is none.
@@ -80,6 +82,7 @@ pub(super) enum FaultKind {
     NoCarrier,
     AddressChanged,
     ConntrackFull,
+    WrongName,
     WrongPrefix,
     WrongRoute,
     StaticNeighbor,
@@ -144,7 +147,9 @@ impl Matrix<'_> {
             |end: fn(&Path<'_>) -> usize| Place::Hosts(paths.iter().map(|path| end(&self.paths[*path])).collect());
         let place = match kind {
             _ if !hosts.is_empty() => Place::Hosts(hosts.into_iter().collect()),
-            FaultKind::WrongPrefix | FaultKind::WrongRoute | FaultKind::StaticNeighbor => ends(|path| path.from),
+            FaultKind::WrongName | FaultKind::WrongPrefix | FaultKind::WrongRoute | FaultKind::StaticNeighbor => {
+                ends(|path| path.from)
+            }
             FaultKind::DuplicateAddress => ends(|path| path.to),
             _ => self.place_of(&paths),
         };
@@ -196,6 +201,7 @@ impl Matrix<'_> {
         };
 
         Some(match path.neighbor {
+            _ if has_failed && path.is_misnamed => FaultKind::WrongName,
             _ if has_failed && path.is_outside_prefix => FaultKind::WrongPrefix,
             _ if has_failed && path.is_misrouted => FaultKind::WrongRoute,
             NeighborEntry::ForeignAndPermanent if has_failed => FaultKind::StaticNeighbor,

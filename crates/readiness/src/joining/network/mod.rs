@@ -6,6 +6,8 @@
 mod locate;
 mod observe;
 
+use std::collections::BTreeSet;
+
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_text::node_id::NodeId;
@@ -51,6 +53,7 @@ fn check_id(kind: FaultKind) -> &'static str {
         FaultKind::NoCarrier => "network-link-down",
         FaultKind::AddressChanged => "network-address-changed",
         FaultKind::ConntrackFull => "network-conntrack-full",
+        FaultKind::WrongName => "peer-name-resolves-wrongly",
         FaultKind::WrongPrefix => "network-prefix-wrong",
         FaultKind::WrongRoute => "network-route-wrong",
         FaultKind::StaticNeighbor => "network-neighbor-stale",
@@ -91,7 +94,14 @@ fn describe(fault: &NetworkFault, all: &Observations<'_, '_>, unreached: &[Unrea
         }
     }
 
-    // The commands of a check run on the node at fault, so its own path supplies their values.
+    let right_entry = |path: &usize| {
+        let peer = all.members.get(all.matrix.paths[*path].to)?;
+        Some(format!("{} for {}", peer.own_address?, peer.name()))
+    };
+    let entries = BTreeSet::from_iter(fault.paths.iter().filter_map(right_entry));
+    finding = finding.with_text("entries", format_name_list(&Vec::from_iter(entries.iter().map(String::as_str))));
+
+    // The repair is made on the node at fault, so its own path supplies the values.
     let own_path = fault.paths.iter().min_by_key(|path| !hosts.contains(&all.matrix.paths[**path].from));
     match (own_path, all.members.get(hosts[0])) {
         (Some(path), _) => with_path(finding, fault.kind, *path, all),
@@ -135,6 +145,7 @@ fn with_path(finding: CheckFinding, kind: FaultKind, index: usize, all: &Observa
     let stalled = group_connections(member, address).max_by_key(|connection| connection.value.backoff);
 
     let line = match kind {
+        FaultKind::WrongName => facts.resolution(all.matrix.hosts[path.to].name).map(|own| &own.line),
         FaultKind::WrongPrefix => network_of(member).map(|own| &own.line),
         FaultKind::WrongRoute => {
             items(&facts.routes).find(|route| route.value.peer == address).map(|route| &route.line)
@@ -148,7 +159,8 @@ fn with_path(finding: CheckFinding, kind: FaultKind, index: usize, all: &Observa
     };
     let direction = if kind == FaultKind::SendsNothing { "from" } else { "to" };
     let mut finding = line.into_iter().fold(finding, CheckFinding::with_line);
-    finding = finding.with_text("observer", member.name()).with_text("peer", all.matrix.hosts[path.to].name);
+    finding = finding.with_text("observer", member.name());
+    finding = finding.with_value("peer", all.matrix.hosts[path.to].name, CaptureType::Node);
     finding = finding.with_value("address", address, CaptureType::Address).with_text("direction", direction);
     finding = finding.with_text("port", member.ports()[0]);
 

@@ -126,6 +126,10 @@ impl<'m, 'a> Observations<'m, 'a> {
         Path {
             from,
             to,
+            is_misnamed: peer.is_some_and(|peer| {
+                let is_direct = peer.own_address.is_some() && !peer.is_behind_nat();
+                is_direct && resolved.iter().all(|address| has_address(peer.config, address) == Some(false))
+            }),
             is_outside_prefix: is_in_own_network == Some(false) && is_in_network_of_peer == Some(true),
             is_misrouted: is_in_own_network == Some(true)
                 && route
