@@ -65,6 +65,8 @@ class Handler(BaseHTTPRequestHandler):
             return
         self.send_response(status)
         self.send_header("Location", "/elsewhere")
+        if self.server.retry_after:
+            self.send_header("Retry-After", self.server.retry_after)
         self.send_header("Content-Length", str(len(response)))
         self.end_headers()
         self.wfile.write(response)
@@ -79,6 +81,7 @@ class Receiver(ThreadingHTTPServer):
     def __init__(self, status, tls):
         super().__init__(("127.0.0.1", 0), Handler)
         self.status, self.response, self.accepted, self.refused = status, b"", [], []
+        self.retry_after = None
         self.url = f"{'https://localhost' if tls else 'http://127.0.0.1'}:{self.server_port}"
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)

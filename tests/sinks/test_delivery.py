@@ -4,6 +4,7 @@ import json
 import ssl
 import subprocess
 import time
+from email.utils import formatdate
 
 import jsonschema
 from bench import KILLED_LOG, PROGRAM, RECOVERY_LOG, ROOT, SECRET, SinkTestCase, kill, sample, wait_until
@@ -93,6 +94,28 @@ class Delivery(SinkTestCase):
                 self.follow_once(f"--{sink} {receiver.url}")
                 self.assertEqual((self.queue(sink)["dropped"], len(self.queue(sink)["waiting"])), (dropped, 1 - dropped))
                 self.assertNotIn("/elsewhere", [path for path, _, _ in receiver.refused])
+
+    def test_chat_gets_a_text_and_a_failed_alert_is_retried_at_the_end_of_a_pipe(self):
+        chat = self.receiver(503)
+        arguments = [PROGRAM, "follow", "--webhook", chat.url, "--webhook-format", "text", "-"]
+        follower = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True)
+        follower.stdin.write(KILLED_LOG)
+        follower.stdin.close()
+        wait_until(lambda: len(chat.refused) >= 2)
+        chat.status = 200
+        follower.wait(30)
+        self.assertEqual(list(chat.bodies()[0]), ["text"])
+        self.assertRegex(chat.bodies()[0]["text"], r"^```\nGalera FAILURE #1 .*\nnode3 is out of service")
+
+    def test_date_in_retry_after_delays_the_next_attempt(self):
+        hook = self.receiver(429)
+        retry_at = int(time.time()) + 8
+        hook.retry_after = formatdate(retry_at, usegmt=True)
+        self.follow(f"--webhook {hook.url}")
+        wait_until(lambda: hook.refused)
+        hook.status = 200
+        wait_until(lambda: hook.accepted)
+        self.assertGreaterEqual(time.time(), retry_at)
 
     def test_new_sink_receives_open_alerts(self):
         first, second = self.receiver(), self.receiver()

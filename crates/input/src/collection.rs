@@ -6,6 +6,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
+use galera_rca_log::stored_format::check_version;
 use galera_rca_node::kind::{MAX_SMALL_FILE_BYTES, SNIFF_BYTES};
 use galera_rca_node::layout::{self, FileKind, Grouping};
 use galera_rca_node::pod::parse_pod_events;
@@ -202,6 +203,10 @@ impl<'a> FileCollection<'a> {
             }
         };
         let (mut bytes, _) = read_up_to(&mut reader, SNIFF_BYTES);
+        if check_version(&bytes).is_err() {
+            self.problems.push(InputProblem::LaterVersion { path: path.to_path_buf() });
+            return true;
+        }
         if grouping == Grouping::Loose && layout::is_own_report(&bytes) {
             // A bundle has its report next to its evidence, and the user has passed them as one input.
             if path.ends_with(layout::DIAGNOSIS_FILE) {

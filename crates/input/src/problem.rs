@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use galera_rca_log::stored_format::LaterVersion;
 use thiserror::Error;
 
 use super::content;
@@ -100,6 +101,10 @@ pub enum InputProblem {
     #[error("{}: the file is damaged or unreadable; copy it again from the node", display_path(path))]
     DamagedStateFile { path: PathBuf },
 
+    /// A later release has stored the file in a format that this one cannot read.
+    #[error("{}: {}", display_path(path), LaterVersion)]
+    LaterVersion { path: PathBuf },
+
     /// A note that counts the files and directories skipped in a directory. It is shown only in detailed output.
     #[error("{}: skipped {files} non-log files and {folders} directories", display_path(path))]
     Skipped { path: PathBuf, files: u64, folders: u64 },
@@ -152,6 +157,7 @@ impl InputProblem {
                 | Self::NoLogInDirectory { .. }
                 | Self::TooManyFiles { .. }
                 | Self::DamagedStateFile { .. }
+                | Self::LaterVersion { .. }
                 | Self::TruncatedCompressed { after: 0, .. }
                 | Self::DamagedCompressed { after: 0, .. }
         )
@@ -191,6 +197,7 @@ impl InputProblem {
             | Self::RefusedEntry { path, .. }
             | Self::NoLogInDirectory { path, .. }
             | Self::DamagedStateFile { path }
+            | Self::LaterVersion { path }
             | Self::Skipped { path, .. }
             | Self::CompressedCopy { path, .. }
             | Self::NamedTwice { path, .. }

@@ -21,22 +21,17 @@ const VERSIONS: [(&str, u32); 10] = [
     ("supervisor", 1),
 ];
 
-/// Matches the name and the version of a format in a first line, or in a field of the outermost object.
+/// Matches the name and the version of a format in a first line, or in a field of a JSON object.
 static DECLARATION: LazyLock<Regex> = LazyLock::new(|| {
     let pattern =
-        r#"(?-u)\A(?:\xEF\xBB\xBF)?(?:# galera-rca |\{[^{]*"schema": ?"galera-rca/)([a-z -]+)[ /](\d{1,9})["\r\n]"#;
+        r#"(?-u)\A(?:\xEF\xBB\xBF)?(?:# galera-rca |\{(?s:.*?)"schema": ?"galera-rca/)([a-z -]+)[ /](\d{1,9})["\r\n]"#;
     Regex::new(pattern).expect("a valid expression")
 });
 
 /// A file has a later version of its format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{}", Self::REASON)]
+#[error("a later version of galera-rca wrote this file; upgrade galera-rca to read it")]
 pub struct LaterVersion;
-
-impl LaterVersion {
-    /// What to tell the user after the name of the file.
-    pub const REASON: &'static str = "a later version of galera-rca wrote this file; upgrade galera-rca to read it";
-}
 
 /// Checks the version that a file states in `head`, which is its content or the beginning of that.
 ///

@@ -7,7 +7,6 @@
 use chrono::NaiveDate;
 use galera_rca_log::decode::decode_to_text;
 use galera_rca_log::parse::line_prefix::{Producer, has_usual_prefix, parse_line_prefix};
-use galera_rca_log::stored_format::check_version;
 use memchr::memmem;
 
 use super::activity::contains_sessions;
@@ -145,8 +144,6 @@ pub fn classify_entry(name: &str, head: &[u8]) -> Option<FileKind> {
     let file = strip_pt_stalk_prefix(split_path(name).1);
     let is_collected = node_dir(name).1 == Grouping::Server;
     match extension(file) {
-        // The reader of such a file says that it cannot be used.
-        _ if check_version(head).is_err() => Some(FileKind::HostInfo),
         _ if file == "hostname" => Some(FileKind::HostName),
         _ if file == NOT_COLLECTED_FILE && is_collected => Some(FileKind::NotCollected),
         _ if file == UNIT_FILE && is_collected => Some(FileKind::Unit),

@@ -3,7 +3,6 @@
 //! All text in these types comes from the host and is untrusted. The names of the fields and variants are part of the
 //! archive format, so a new field needs `#[serde(default)]`.
 
-use galera_rca_log::stored_format::check_version;
 use serde::{Deserialize, Serialize};
 
 use crate::container::DescriptionLine;
@@ -118,7 +117,6 @@ impl Supervision {
 
     /// Parses `text`, the content of the file `input`. Returns `None` if it has another format.
     pub fn parse(input: &str, text: &str) -> Option<Self> {
-        check_version(text.as_bytes()).ok()?;
         Some(Self { source: (input.to_owned(), text.to_owned()), ..serde_json::from_str(text).ok()? })
     }
 

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles, StatusInput};
 use galera_rca_log::parse::sensitive::PasswordMask;
-use galera_rca_log::stored_format::{LaterVersion, check_version};
 use galera_rca_node::certificate::description::{Origin, origin};
 use galera_rca_node::configuration::load::{
     Configuration, FileAccessError, OptionFileSource, TOO_LARGE, find_copy, load,
@@ -87,10 +86,6 @@ impl TextFiles {
                     source.clone(),
                     "the file is not a log, so only its first 4 MiB were read; split it into smaller files",
                 ));
-            }
-            if check_version(bytes).is_err() {
-                unread.push((source.clone(), LaterVersion::REASON));
-                continue;
             }
             let kind = detect_kind(bytes);
             tracing::info!("input {source}: {}", describe_kind(&kind));

@@ -139,7 +139,10 @@ leave_library_removed() { on db1 'mv /root/liburing.so.2 /usr/lib/"$(uname -m)"-
 
 enter_socket_unit() { on db1 'systemctl -q enable mariadb mariadb.socket'; }
 leave_socket_unit() { on db1 'systemctl -q disable --now mariadb.socket; systemctl -q disable mariadb'; }
-enter_booted_with_socket_unit() { enter_socket_unit; power_off db1; boot db1; retry 120 on db1 'systemctl -q is-failed mariadb.socket'; }
+enter_booted_with_socket_unit() {
+    enter_socket_unit; power_off db1; boot db1
+    retry 120 on db1 'journalctl -b -u mariadb | grep -q "Failed with result"'
+}
 leave_booted_with_socket_unit() { leave_socket_unit; on db1 'systemctl stop mariadb; systemctl reset-failed'; }
 enter_unit_disabled() { on db1 'systemctl -q disable mariadb'; }
 enter_ready_for_boot() { on db1 'systemctl -q enable mariadb nftables'; }

@@ -8,4 +8,5 @@ mod commands_agree;
 mod completions;
 mod options_and_damaged_inputs;
 mod settings;
+mod stored_files;
 mod verbose;

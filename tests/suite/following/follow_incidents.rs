@@ -201,19 +201,22 @@ fn a_loop_of_failed_starts_is_announced_once_and_counted_each_minute() {
     let text = replay_member(&Vec::from_iter(lines.iter().map(String::as_str))).text();
 
     let causes = Vec::from_iter(text.lines().filter(|line| line.contains("Cause: ")));
-    assert!(matches!(causes[..], [only] if only.starts_with("10:05:") && only.contains("innodb_bufer")), "{text}");
+    assert!(matches!(causes[..], [only] if only.starts_with("10:05:") && only.contains("Unknown variable")), "{text}");
     assert_eq!(text.matches("node1 has failed to start").count(), 3, "{text}");
 }
 
 #[test]
 fn a_member_that_runs_without_galera_keeps_its_incident_open() {
-    let mut replay = replay_member(&[
+    let standalone = [
         SHUTDOWN,
         "10:05:07 0 [Note] mariadbd: Shutdown complete",
         "10:05:20 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 9",
-        "10:05:20 0 [Note] InnoDB: Buffer pool(s) load completed at 261124 10:05:20",
         "10:05:21 0 [Note] /usr/sbin/mariadbd: ready for connections.",
-    ]);
+    ];
+    let load =
+        "2026-11-24 10:00:00 0 [Note] WSREP: wsrep_load(): loading provider library '/usr/lib/libgalera_smm.so'\n";
+    let logs = [member_log(1, &standalone), member_log(2, &[]), member_log(3, &[])].map(|log| format!("{load}{log}"));
+    let mut replay = Replay::of(scanner(), &Vec::from_iter(NODES.into_iter().zip(logs.iter().map(String::as_str))));
     replay.wait(1000);
     assert_eq!((replay.tracker.open_incidents().len(), resolutions(&replay)), (1, Vec::new()), "{}", replay.text());
 }

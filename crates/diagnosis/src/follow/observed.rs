@@ -11,7 +11,8 @@ use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{
-    INCIDENT_GAP, MAX_ABSENCE_WAIT, MAX_ROUTINE_STALL, NEXT_STEP_DELAY, QUIET_PERIOD, TRANSIENT_WARNING,
+    INCIDENT_GAP, MAX_ABSENCE_WAIT, MAX_PLANNED_OPERATION, MAX_ROUTINE_STALL, NEXT_STEP_DELAY, QUIET_PERIOD,
+    TRANSIENT_WARNING,
 };
 use galera_rca_plan::{FixOutline, collect_command};
 use galera_rca_rules::schema::{ResolvedBy, Severity, TimeRelation};
@@ -339,15 +340,12 @@ impl<'a> Observer<'a> {
         self.model.data_nodes_of(incident.cluster).filter(is_missing).collect()
     }
 
-    /// Returns whether an incident is over and a node has left since. Whoever is absent now belongs to that later incident.
+    /// Returns whether an incident had long been over when a node left again. Whoever is absent now belongs to the later one.
     fn is_superseded(&self, incident: &Incident) -> bool {
-        let has_left = |outage: &NodeOutage| {
-            let known = self.history(incident.cluster, &outage.node).and_then(|node| node.outages.get(outage.index));
-            known.is_some_and(|known| known.is_planned || known.has_failure)
-        };
+        let Some(end) = instant(incident.to).filter(|_| !incident.is_open) else { return false };
         let later = self.document.incidents.iter().rev().take_while(|other| other.number > incident.number);
         let mut outages = later.filter(|other| other.cluster == incident.cluster).flat_map(|other| &other.outages);
-        !incident.is_open && outages.any(has_left)
+        outages.any(|outage| instant(outage.from).is_some_and(|from| from - end > MAX_PLANNED_OPERATION))
     }
 
     /// Returns whether a node was shut down on purpose before any node of an incident failed, and has not been started since.

@@ -86,7 +86,11 @@ fn of_finding(subject: Subject<'_>, files: &NodeConfig, finding: &CheckFinding) 
         return Some(Refusal::Obstacle { check_id, cause }.into());
     }
 
-    // The checks cannot tell whether the server accepts this line, but a start with it can.
+    // The checks cannot tell whether the server accepts this line, but its tables or a start with it can.
+    let zone = files.server.get("default_time_zone").filter(|zone| finding.is_about(&zone.position));
+    if zone.is_some_and(|zone| unproven::is_known_time_zone(subject, &zone.value)) {
+        return None;
+    }
     let file = finding.evidence.first().map(|line| line.path_on_node());
     let times = file.and_then(|file| modification_time(file, files)).zip(subject.good_start_time());
     times

@@ -6,7 +6,6 @@
 
 use std::path::Path;
 
-use chrono::{NaiveTime, Timelike as _};
 use galera_rca_node::host_facts::{WalkEnd, is_server_package};
 use galera_rca_readiness::cluster::normalize;
 use galera_rca_readiness::joining::{DEBIAN_START_SCRIPT, unproven_resources};
@@ -133,10 +132,10 @@ fn fits_memory(files: &NodeConfig, size: &str, growth: i64) -> bool {
 }
 
 /// Returns whether the server accepts a zone. It knows a name only from its own tables.
-fn is_known_time_zone(subject: Subject<'_>, zone: &str) -> bool {
-    let offset = zone.strip_prefix(['+', '-']).and_then(|offset| NaiveTime::parse_from_str(offset, "%H:%M").ok());
+pub(super) fn is_known_time_zone(subject: Subject<'_>, zone: &str) -> bool {
     let known = ["time_zone", "known_time_zone"].into_iter().filter_map(|name| subject.setting(name));
-    offset.is_some_and(|offset| offset.hour() < 13) || known.chain(["SYSTEM"]).any(|own| own.eq_ignore_ascii_case(zone))
+    // The check of the options refuses an invalid offset.
+    zone.starts_with(['+', '-']) || known.chain(["SYSTEM"]).any(|own| own.eq_ignore_ascii_case(zone))
 }
 
 /// Returns the libraries of the plugins that the running server has loaded, without their extension.

@@ -80,11 +80,14 @@ impl<'a> Steps<'a> {
         if !node.condition.accepts_connections() || !shell.supports(Operation::Kill) {
             return stop;
         }
+        // The kill of a member can cost the quorum, so a new plan decides.
+        if node.condition.is_member() {
+            return stop
+                .or_else("If the server has not ended after five minutes, do not kill it.", vec![self.collect()]);
+        }
         let text = "Kill the server. Its next start then needs a crash recovery.".to_owned();
         let kill = Step { text, run: shell.commands(Operation::Kill), branches: Vec::new(), ..stop.clone() };
-        // The kill of a member can cost the quorum, so a new plan decides.
-        let steps = (!node.condition.is_member()).then_some(kill).into_iter().chain([self.collect()]).collect();
-        stop.or_else("If the server still runs, and has logged nothing for five minutes:", steps)
+        stop.or_else("If the server still runs, and has logged nothing for five minutes:", vec![kill, self.collect()])
     }
 
     fn stop_without_fallback(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {

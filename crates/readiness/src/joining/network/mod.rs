@@ -94,11 +94,13 @@ fn describe(fault: &NetworkFault, all: &Observations<'_, '_>, unreached: &[Unrea
         }
     }
 
-    let right_entry = |path: &usize| {
-        let peer = all.members.get(all.matrix.paths[*path].to)?;
+    // A wrong name needs its repair even if its path has not failed yet.
+    let misnamed = all.matrix.paths.iter().filter(|path| path.is_misnamed && hosts.contains(&path.from));
+    let right_entry = |peer: usize| {
+        let peer = all.members.get(peer)?;
         Some(format!("{} for {}", peer.own_address?, peer.name()))
     };
-    let entries = BTreeSet::from_iter(fault.paths.iter().filter_map(right_entry));
+    let entries = BTreeSet::from_iter(misnamed.filter_map(|path| right_entry(path.to)));
     finding = finding.with_text("entries", format_name_list(&Vec::from_iter(entries.iter().map(String::as_str))));
 
     // The repair is made on the node at fault, so its own path supplies the values.
