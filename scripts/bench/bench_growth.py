@@ -183,6 +183,23 @@ def long_history(size):
         return {log.name: [log.read_text()] for log in bench_logs.write_long_history(pathlib.Path(directory), size)}
 
 
+def fleet(size):
+    """Generates clusters of three nodes, each with state transfers."""
+    request = "Member 1.0 (db{joiner}) requested state transfer from '*any*'. Selected 0.0 (db{donor})(SYNCED) as donor."
+    logs = {}
+    for first in range(0, 3 * size, 3):
+        members = [first + 1, first + 2, first + 3]
+        lines = [f"{timestamp(900 * i)} 0 [Note] WSREP: {request.format(joiner=members[1], donor=members[0])}\n" for i in range(1, 30)]
+        for own, node in enumerate(members):
+            views = group_view(0, 2, members) + server_view(0, 100, members, own).replace(CLUSTER_UUID, uuid(first))
+            logs[f"db{node}.log"] = [START_LINE, views, *lines, f"{timestamp(30_000)} 0 [ERROR] mariadbd got signal 11 ;\n"]
+    return logs
+
+
+def unknown_options(size):
+    return {"my.cnf": ["[mysqld]\nwsrep_on = ON\n", *(f"innodb_option_{i} = {i}\n" for i in range(size))]}
+
+
 # The generator and the sizes for each kind of input. Each size is twice the previous one.
 KINDS = {
     "normal": (normal, [50_000, 100_000]),
@@ -201,9 +218,13 @@ KINDS = {
     "incidents": (incidents, [10_000, 20_000]),
     "unexplained": (unexplained, [20_000, 40_000]),
     "long-history": (long_history, [70, 140, 280]),
+    "ticket": (long_history, [45, 90]),
+    "fleet": (fleet, [50, 100, 200]),
+    "fleet-timeline": (fleet, [50, 100, 200]),
+    "unknown-options": (unknown_options, [2_500, 5_000]),
 }
 # The command for each kind that is not measured with `analyze`.
-COMMANDS = {"long-history": "incidents"}
+COMMANDS = {"long-history": "incidents", "ticket": "report", "fleet": "incidents", "fleet-timeline": "timeline", "unknown-options": "check"}
 
 
 def run(logs, subcommand="analyze"):

@@ -22,6 +22,7 @@ use textwrap::core::display_width;
 use super::html::labels::count_with_noun;
 use super::incidents::wording;
 use super::labels::{describe_location, describe_unnamed_peer, severity_name};
+use super::summary::format_duration_range;
 use super::text::{LABEL_WIDTH, TextOptions, TextWriter, risk_suffix, severity_style, wrap};
 
 /// The note for a failure whose end the server does not log.
@@ -221,9 +222,10 @@ pub(crate) fn resolution_label(resolution: Option<Resolution>) -> &'static str {
 /// string if its lines are gone.
 fn summarize_end(details: &IncidentDetails) -> String {
     let Some(data) = details.data else { return String::new() };
-    let mut parts =
-        vec![format!("Lasted {}", details.seconds.map_or_else(|| "an unknown time".to_owned(), wording::seconds))];
-    parts.extend(details.down_seconds.map(|seconds| format!("no node in service for {}", wording::seconds(seconds))));
+    let duration = details.seconds.map(|seconds| format_duration_range(seconds, details.uncertain_seconds));
+    let downtime = details.down_seconds.map(|seconds| format_duration_range(seconds, details.uncertain_down_seconds));
+    let mut parts = vec![format!("Lasted {}", duration.as_deref().unwrap_or("an unknown time"))];
+    parts.extend(downtime.map(|downtime| format!("no node in service for {downtime}")));
     parts.extend(details.split_brain.then(|| "split brain".to_owned()));
     parts.extend((data != DataAnswer::Unknown).then(|| format!("data: {}", wording::data_answer(data))));
     format!("{}. ", parts.join(", "))

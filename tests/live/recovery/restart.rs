@@ -45,7 +45,7 @@ const STATES: &[(&str, &[Question])] = &[
     ("peer_stopped", &[("db1", 1, "db3 is missing"), ("db1 --without db3", 0, ""), ("db3", 0, "")]),
     ("peer_killed", &[("db1", 1, ""), ("db1 --without db2", 1, ""), ("db3", 0, "")]),
     ("peer_cut_off", &[("db1", 1, "db3 is missing"), ("db3", 1, "non-Primary")]),
-    ("peer_desynced", &[("db1", 1, "db2 is desynced"), ("db2", 1, "donor or is desynced")]),
+    ("peer_desynced", &[("db1", 1, "db2 is desynced"), ("db2", 1, "donor or is desynced"), ("all", 0, "db3 can take")]),
     ("last_member", &[("db1 --without db2 --without db3", 1, "last member"), ("db2", 2, "db3 was missing")]),
     ("cluster_stopped", &[("db1", 1, "last member"), ("db3", 1, "accepts a connection")]),
     ("link_down", &[("db2", 1, ""), ("db3", 1, "")]),

@@ -221,6 +221,28 @@ fn a_member_that_runs_without_galera_keeps_its_incident_open() {
     assert_eq!((replay.tracker.open_incidents().len(), resolutions(&replay)), (1, Vec::new()), "{}", replay.text());
 }
 
+/// Returns the journal of one host in `tests/follow`.
+fn read_journal(scenario: &str, node: &str) -> String {
+    let file =
+        std::fs::File::open(repo_root().join(format!("tests/follow/{scenario}.{node}.log.zst"))).expect("a file");
+    String::from_utf8(zstd::decode_all(file).expect("zstd")).expect("UTF-8")
+}
+
+#[test]
+fn the_repair_of_a_standalone_server_does_not_withdraw_its_incident() {
+    let mut replay = Replay::of(scanner(), &[("db3", &read_journal("option-file-replaced", "db3"))]);
+    replay.wait(10);
+    let text = replay.text();
+    assert_eq!(resolutions(&replay), [Resolution::Over], "{text}");
+    assert!(text.contains("data: may be lost. db3 ran without Galera"), "{text}");
+}
+
+#[test]
+fn a_bootstrap_without_the_last_known_members_is_a_warning() {
+    let text = Replay::of(scanner(), &[("db3", &read_journal("bootstrap-beside-members", "db3"))]).text();
+    assert!(text.contains("WARNING  #1  The cluster was bootstrapped without db1 and db2"), "{text}");
+}
+
 #[test]
 fn a_restart_resolves_the_old_failures_and_keeps_the_present_one() {
     let mut later = String::new();
@@ -542,9 +564,7 @@ fn real_repairs_read_as_progress() {
         ("refused-bootstrap", "db3", None),
         ("redo-log-deleted", "db3", None),
     ] {
-        let file =
-            std::fs::File::open(repo_root().join(format!("tests/follow/{scenario}.{node}.log.zst"))).expect("a file");
-        let journal = String::from_utf8(zstd::decode_all(file).expect("zstd")).expect("UTF-8");
+        let journal = read_journal(scenario, node);
         let (before, after) =
             journal.split_at(death.map_or(journal.len(), |time| journal.find(time).expect("a line of that time")));
 

@@ -169,6 +169,12 @@ pub struct IncidentDetails {
     pub is_end_unlogged: bool,
     /// The duration so far, as far as the logs show it.
     pub seconds: Option<i64>,
+    /// By how many seconds `seconds` may be too high, because nothing noticed the death of a server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncertain_seconds: Option<i64>,
+    /// The same for `down_seconds`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncertain_down_seconds: Option<i64>,
     /// For how long no node served clients. Null if that did not happen.
     pub down_seconds: Option<i64>,
     /// True if two primary components ran at the same time.

@@ -2,7 +2,7 @@
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::id::cluster_key;
-use galera_rca_document::incident::{Incident, IncidentKind, KeyEvent, NodeOutage};
+use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent, NodeOutage};
 use galera_rca_document::node_status::{Answer, NodeStatus, Sign, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, Diagnosis, Document, Effect, Source};
@@ -170,12 +170,21 @@ impl<'a> Observer<'a> {
 
         let out = incident.map(|incident| self.nodes_out(incident)).unwrap_or_default();
         let impact = self.impact(incident, &open, &out);
-        let level = self.present_level(incident, lead, impact, &out);
 
         let nodes_out = Vec::from_iter(out.iter().map(|node| node.id()));
         let missing = incident.map(|incident| self.nodes_missing(incident, &out)).unwrap_or_default();
         let nodes_missing = Vec::from_iter(missing.iter().map(|node| node.id()));
-        let status = IncidentStatus { nodes_missing, ..self.status(incident, root, &open, impact, nodes_out) };
+        let mut status = IncidentStatus { nodes_missing, ..self.status(incident, root, &open, impact, nodes_out) };
+        let mut level = self.present_level(incident, lead, impact, &out);
+        let mut remark = incident.and_then(|incident| self.describe_unproven_bootstrap(incident));
+        // Nothing has failed, but the members that have not joined may be running as a cluster of their own.
+        if incident.is_some_and(|incident| incident.kind == IncidentKind::Planned)
+            && !missing.is_empty()
+            && let Some(doubt) = remark.take()
+        {
+            let title = format!("The cluster was bootstrapped without {}", format_name_list(&status.nodes_missing));
+            (status.title, status.cause, level) = (title, doubt, level.max(Level::Warning));
+        }
         let details = self.details(incident, root, lead, &status, level);
         let outages = incident.map(|incident| incident.outages.clone()).unwrap_or_default();
 
@@ -190,7 +199,7 @@ impl<'a> Observer<'a> {
             operation: describe_operation(lead, &out, &status, &details),
             serving: self.serving(incident).map(NodeHistory::id).collect(),
             has_observer: self.serving(incident).any(|node| node.log.is_some()),
-            remark: incident.and_then(|incident| self.describe_unproven_bootstrap(incident)),
+            remark,
             to: incident.and_then(|incident| instant(incident.to)),
             last_fault: self.last_fault(incident, &diagnoses),
             restored_at: incident.and_then(|incident| instant(self.cluster_outages(incident).last()?.to)),
@@ -270,7 +279,14 @@ impl<'a> Observer<'a> {
             let has_lost_node = incident.kind == IncidentKind::Failure && !incident.outages.is_empty();
             has_lost_node || !self.cluster_outages(incident).is_empty()
         });
-        if has_failed { Level::Failure } else { diagnosed }
+        // The diagnosis of a standalone server ends with that server, but its writes remain.
+        let ran_standalone =
+            incident.iter().flat_map(|own| &own.events).any(|event| event.kind == EventKind::Standalone);
+        match () {
+            () if has_failed => Level::Failure,
+            () if ran_standalone => diagnosed.max(Level::Warning),
+            () => diagnosed,
+        }
     }
 
     /// Returns whether a diagnosis is about a skipped statement, and no other log can show that it failed everywhere.
@@ -335,7 +351,11 @@ impl<'a> Observer<'a> {
         let is_missing = |node: &&NodeHistory<'_>| {
             let is_listed = out.iter().any(|other| other.name == node.name);
             let is_out = node.open_outage().is_some() && (node.log.is_some() || has_observer);
-            (node.is_awaited || is_out) && !is_listed && !self.model.was_removed(node)
+            // A node that has left after the end of this incident belongs to the next one.
+            let has_left_since = node.open_outage().is_some_and(|outage| {
+                !incident.is_open && (outage.is_planned || outage.has_failure) && outage.start.at > instant(incident.to)
+            });
+            (node.is_awaited || is_out) && !is_listed && !has_left_since && !self.model.was_removed(node)
         };
         self.model.data_nodes_of(incident.cluster).filter(is_missing).collect()
     }
@@ -616,6 +636,11 @@ impl<'a> Observer<'a> {
             fix: fix.cloned(),
             is_end_unlogged: level == Level::Failure && lead.is_some_and(|lead| self.ends_silently(lead)),
             seconds: incident.and_then(|incident| incident.seconds),
+            uncertain_seconds: incident.and_then(|incident| incident.uncertain_seconds),
+            uncertain_down_seconds: outages
+                .iter()
+                .filter_map(|outage| outage.uncertain_seconds)
+                .reduce(i64::saturating_add),
             down_seconds: outages.iter().map(|outage| outage.seconds).reduce(i64::saturating_add),
             split_brain: incident.is_some_and(|incident| incident.split_brain),
             data: incident.map(Incident::data_answer),

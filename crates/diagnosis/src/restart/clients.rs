@@ -4,6 +4,7 @@ use galera_rca_node::configuration::address::is_loopback;
 use galera_rca_readiness::joining::is_client_port_closed;
 use galera_rca_text::node_id::NodeId;
 
+use super::members::is_seen_synced;
 use super::{Coverage, Doubt, Objection, Refusal, Subject};
 
 /// The variables that limit what clients can do, each with its value that does not.
@@ -74,7 +75,9 @@ pub(super) fn judge(subject: Subject<'_>, members: &[Subject<'_>]) -> Result<Cov
     for member in members.iter().filter(|member| member.is_seen_serving()) {
         match connection_limit(*member).or_else(|| limit_of(*member)).filter(|limit| limit.service < needed) {
             Some(limit) => limits.push(limit),
-            None if member.setting("read_only").is_some() => successors.push(member.node.id()),
+            None if member.setting("read_only").is_some() && is_seen_synced(*member) => {
+                successors.push(member.node.id())
+            }
             None => {}
         }
     }

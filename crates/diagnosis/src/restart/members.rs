@@ -53,7 +53,12 @@ fn of_member(subject: Subject<'_>, status: &StatusReport, without: &[NodeId]) ->
     let (present, absent): (Vec<_>, Vec<_>) = subject.peers().partition(|peer| is_in_component(*peer));
     let unnamed = status.cluster_size.unwrap_or_default().saturating_sub(present.len() + 1);
     refusals.extend(missing_members(subject, &absent, unnamed, without).into_iter().map(Refusal::MemberMissing));
-    refusals.extend(present.iter().filter_map(|peer| check_peer(subject, *peer)));
+    // A member that was desynced on purpose keeps its vote, and a Synced one can be the donor.
+    let has_synced_peer = present.iter().any(|peer| is_seen_synced(*peer));
+    let is_spare = |peer: Subject<'_>| {
+        has_synced_peer && peer.node.live.status().is_some_and(|own| own.is_desync_on == Some(true))
+    };
+    refusals.extend(present.iter().filter_map(|peer| check_peer(subject, *peer, is_spare(*peer))));
     let relayed = present.iter().chain([&subject]).filter(|member| subject.model.needs_relay(member.node));
     refusals.extend(relayed.map(|member| Refusal::MemberNeedsRelay(member.node.id())));
 
@@ -76,8 +81,13 @@ fn is_in_component(peer: Subject<'_>) -> bool {
     !peer.node.is_awaited && peer.node.present_state().is_some_and(is_member)
 }
 
-/// Returns why a member of the component cannot take over from the node.
-fn check_peer(subject: Subject<'_>, peer: Subject<'_>) -> Option<Refusal> {
+/// Returns whether the status of a member shows that it is Synced.
+pub(super) fn is_seen_synced(member: Subject<'_>) -> bool {
+    member.node.live.status().is_some_and(|status| status.state == OperationalState::Synced)
+}
+
+/// Returns why a member of the component cannot take over from the node. If it `may_be_desynced`, it need not.
+fn check_peer(subject: Subject<'_>, peer: Subject<'_>, may_be_desynced: bool) -> Option<Refusal> {
     let id = peer.node.id();
     let logged = subject.log().and_then(|log| log.quorum.activity_of(peer.node.name));
     let activity = match (peer.node.present_state(), peer.node.live.status()) {
@@ -87,7 +97,7 @@ fn check_peer(subject: Subject<'_>, peer: Subject<'_>) -> Option<Refusal> {
         (_, None) => logged,
     };
 
-    match activity {
+    match activity.filter(|activity| !(may_be_desynced && *activity == MemberActivity::Desynced)) {
         Some(activity) => Some(Refusal::MemberBusy(id, activity)),
         None if subject.model.is_suspected(peer.node) => Some(Refusal::MemberSuspected(id)),
         None => has_closed_port(subject, peer).then_some(Refusal::MemberUnreachable(id)),

@@ -191,7 +191,9 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
              have loaded that CA. See galera-rca runbook rotate-ca."
         ),
         Doubt::KeyPair => {
-            format!("The certificate or the key of {node} is new, and no archive has a key. Run this check on {node}.")
+            format!(
+                "The certificate or the key of {node} is new, and keys are never collected. Run this check on {node}."
+            )
         }
     }
 }

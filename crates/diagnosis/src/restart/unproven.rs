@@ -32,8 +32,9 @@ const PREDICTABLE_OPTIONS: [&str; 13] = [
     "wsrep_",
 ];
 
-/// The beginnings of the names of the directives that only tune or order the unit (`systemd.service(5)`).
-const HARMLESS_DIRECTIVES: [&str; 12] = [
+/// The beginnings of the names of the directives that only tune or order the unit (`systemd.service(5)`), or whose effect on
+/// the server's paths is checked.
+const PREDICTABLE_DIRECTIVES: [&str; 15] = [
     "After",
     "Before",
     "Description",
@@ -43,6 +44,9 @@ const HARMLESS_DIRECTIVES: [&str; 12] = [
     "LimitNOFILE",
     "Nice",
     "OOMScoreAdjust",
+    "PrivateTmp",
+    "ProtectHome",
+    "ProtectSystem",
     "Restart",
     "Timeout",
     "Wants",
@@ -105,7 +109,7 @@ fn is_predictable(subject: Subject<'_>, files: &NodeConfig, setting: &SettingLin
     };
 
     match setting.kind {
-        SettingKind::Directive => has_prefix(&HARMLESS_DIRECTIVES),
+        SettingKind::Directive => has_prefix(&PREDICTABLE_DIRECTIVES),
         _ if FILE_SIZES.contains(&name) => {
             let free = subject.node.storage().and_then(|storage| storage.volume.as_ref());
             let fits = |growth: i64| growth <= 0 || free.is_some_and(|volume| growth.unsigned_abs() < volume.free);

@@ -11,6 +11,7 @@ use std::time::Duration;
 use galera_rca_node::gaps::{NO_SERVER_PROCESS, SERVER_STOPPED};
 
 use super::local_node::is_local_host;
+use super::process::SAVE_READER_ARGUMENT;
 use super::process::{self, PortListener};
 use super::program::{self, CommandSpec};
 use super::resolver::resolve;
@@ -101,9 +102,9 @@ pub(crate) fn check_units(output: &str, endpoint: Endpoint<'_>) -> Result<(), Ac
 }
 
 /// Returns whether the command line of a `mariadbd` or `mysqld` process belongs to a server. A zombie does not, and
-/// neither does the short run with which `galera_recovery` reads the position.
+/// neither does the short run with which `galera_recovery` reads the position, nor a server that reads a save.
 pub(crate) fn is_server_command(command_line: &str) -> bool {
-    let markers = ["--wsrep-recover", "--wsrep_recover", "<defunct>"];
+    let markers = ["--wsrep-recover", "--wsrep_recover", "<defunct>", SAVE_READER_ARGUMENT];
     !command_line.is_empty() && !markers.iter().any(|marker| command_line.contains(marker))
 }
 
@@ -212,5 +213,6 @@ mod tests {
         for other in ["/usr/sbin/mariadbd --user=mysql --wsrep_recover", "[mariadbd] <defunct>", ""] {
             assert!(!is_server_command(other), "{other}");
         }
+        assert!(!is_server_command("mariadbd --skip-networking --socket=copy.sock --datadir=/save/read"));
     }
 }

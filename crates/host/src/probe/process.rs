@@ -13,6 +13,9 @@ use super::file;
 /// Executable names of the database server.
 const SERVER_PROGRAMS: [&str; 2] = ["mariadbd", "mysqld"];
 
+/// An argument of the separate server with which a plan reads a copy of saved data. That server is not the node.
+pub(crate) const SAVE_READER_ARGUMENT: &str = "--socket=copy.sock";
+
 /// A running process, as far as the current user can inspect it.
 #[derive(Clone, Debug)]
 pub(crate) struct ProcessInfo {
@@ -56,8 +59,8 @@ fn all_pids() -> impl Iterator<Item = u32> {
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
 
-/// Returns the processes that have a server's name. For all others only the name is read, in one call, because a host
-/// has hundreds of processes and most analyses run this scan.
+/// Returns the processes that have a server's name, except those that read a save. For all others only the name is read,
+/// in one call, because a host has hundreds of processes and most analyses run this scan.
 pub(crate) fn server_named_processes() -> impl Iterator<Item = ProcessInfo> {
     let has_server_name = |pid: &u32| {
         let mut name = [0; 16];
@@ -67,7 +70,8 @@ pub(crate) fn server_named_processes() -> impl Iterator<Item = ProcessInfo> {
         })
     };
     let kernel_pids = kernel_threads();
-    all_pids().filter(move |id| !kernel_pids.contains(id)).filter(has_server_name).filter_map(read_process)
+    let named = all_pids().filter(move |id| !kernel_pids.contains(id)).filter(has_server_name).filter_map(read_process);
+    named.filter(|process| !process.arguments.iter().any(|argument| argument == SAVE_READER_ARGUMENT))
 }
 
 /// Returns the PIDs of kernel threads, which are most of a server host's processes. The set is empty in a container,

@@ -827,8 +827,8 @@ impl Replay<'_, '_> {
         }
 
         // A log that begins with the loss of quorum has no primary view with the members that were lost.
-        let losses = self.model.quorum_losses();
-        losses.iter().any(|loss| loss.cluster == self.cluster && loss.members.len() > seen_count)
+        let losses = self.model.quorum_losses_of(|log| log.cluster == self.cluster);
+        losses.iter().any(|loss| loss.members.len() > seen_count)
     }
 
     /// Records a doubt unless a stopped node is known to have the last write-set of a branch that has ended.

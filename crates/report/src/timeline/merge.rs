@@ -92,7 +92,9 @@ pub(crate) fn merge_logs(mut logs: Vec<Vec<TimelineEntry>>) -> Vec<TimelineRow> 
     let mut heads = vec![0; logs.len()];
     let mut rows = Vec::new();
     let mut latest: Option<ReportTimestamp> = None;
-    while let Some(log) = next_log(&logs, &groups, &heads) {
+    let mut keys = Vec::from_iter((0..logs.len()).map(|log| sort_key(log, &logs, &groups, &heads)));
+    let mut queue = BTreeSet::from_iter(keys.iter().flatten().copied());
+    while let Some((.., log)) = queue.first().copied() {
         let entry = &logs[log][heads[log]];
         let next_row = match entry.group {
             None => Some(entry.row.clone()),
@@ -103,6 +105,16 @@ pub(crate) fn merge_logs(mut logs: Vec<Vec<TimelineEntry>>) -> Vec<TimelineRow> 
             }
         };
         heads[log] += 1;
+
+        // Only the logs that share the event which this log has passed, or the one which it has reached, get another key.
+        let touched = [entry.group, logs[log].get(heads[log]).and_then(|next| next.group)].into_iter().flatten();
+        for other in touched.flat_map(|group| groups[group].entry_indices.keys().copied()).chain([log]) {
+            if let Some(old) = std::mem::replace(&mut keys[other], sort_key(other, &logs, &groups, &heads)) {
+                queue.remove(&old);
+            }
+            queue.extend(keys[other]);
+        }
+
         let Some(mut row) = next_row else { continue };
         latest = latest.max(row.at);
         row.at = row.at.and(latest);
@@ -151,26 +163,25 @@ fn shared_entries_by_time(logs: &[Vec<TimelineEntry>]) -> Vec<(ReportTimestamp, 
     shared
 }
 
-/// Returns the index of the log whose next entry comes first, or `None` if all logs are exhausted.
+/// Whether the next entry of a log waits for another log, its time, its node, and the index of the log.
+type SortKey<'a> = (bool, Option<ReportTimestamp>, &'a str, usize);
+
+/// Returns the key by which the next entry of `log` is ordered among those of all logs, or `None` if the log is exhausted.
 ///
 /// An entry for a shared event waits until all other logs have reached that event. If all entries wait, which only
 /// happens when events were grouped wrongly, the earliest one proceeds.
-fn next_log(logs: &[Vec<TimelineEntry>], groups: &[SharedEvent], heads: &[usize]) -> Option<usize> {
-    let mut sort_keys = Vec::new();
-    for (log, entries) in logs.iter().enumerate() {
-        let Some(entry) = entries.get(heads[log]) else { continue };
-        let mut waits_for_other_log = false;
-        let mut time = entry.row.at;
-        if let Some(group) = entry.group.map(|group| &groups[group])
-            && !group.is_emitted
-        {
-            waits_for_other_log = group.entry_indices.iter().any(|(&other, &index)| heads[other] < index);
-            time = Some(group.first_time);
-        }
-        sort_keys.push((waits_for_other_log, time, &entry.row.node, log));
-    }
-    let (.., log) = sort_keys.into_iter().min()?;
-    Some(log)
+fn sort_key<'a>(
+    log: usize,
+    logs: &'a [Vec<TimelineEntry>],
+    groups: &[SharedEvent],
+    heads: &[usize],
+) -> Option<SortKey<'a>> {
+    let entry = logs[log].get(heads[log])?;
+    let Some(group) = entry.group.map(|group| &groups[group]).filter(|group| !group.is_emitted) else {
+        return Some((false, entry.row.at, &entry.row.node, log));
+    };
+    let waits_for_other_log = group.entry_indices.iter().any(|(&other, &index)| heads[other] < index);
+    Some((waits_for_other_log, Some(group.first_time), &entry.row.node, log))
 }
 
 /// Collapses a node's consecutive identical rows into one with a count. Connection events and diagnoses in between do

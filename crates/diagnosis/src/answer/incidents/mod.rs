@@ -142,7 +142,16 @@ impl ListedIncident<'_> {
 
     fn title_without_cause(&self, nodes: &[NodeId]) -> String {
         let names = format_name_list(nodes);
+        let mut standalone = BTreeSet::new();
+        for (node, outage) in &self.outages {
+            let has_run =
+                node.intervals_of(outage).iter().any(|interval| interval.state == OperationalState::Standalone);
+            standalone.extend(has_run.then(|| node.id()));
+        }
         match self.kind() {
+            IncidentKind::Planned if !standalone.is_empty() => {
+                format!("{} ran without Galera", format_name_list(&Vec::from_iter(standalone)))
+            }
             IncidentKind::Planned if self.is_open => format!("Planned shutdown of {names}"),
             IncidentKind::Planned => format!("Planned restart of {names}"),
             _ if self.severity.is_some() => "The cause is below --min-severity".to_owned(),

@@ -166,7 +166,8 @@ impl ClusterModel<'_> {
 
     /// Corrects the standings in the replayed `history` of a cluster. `saved` holds the positions in its state files.
     pub(super) fn add_unlogged_evidence(&self, cluster: ClusterId, saved: &[SavedPosition], history: &mut DataHistory) {
-        let ballots = if self.nodes().all(NodeHistory::is_serving) { Vec::new() } else { self.votes() };
+        let is_whole = self.nodes_of(cluster).all(NodeHistory::is_serving);
+        let ballots = if is_whole { Vec::new() } else { self.votes_of(|log| log.cluster == cluster) };
         self.correct_replayed_nodes(cluster, &ballots, history);
         self.doubt_uncovered_nodes(cluster, history);
         self.mark_nodes_out_of_service(cluster, saved, &ballots, history);

@@ -153,7 +153,7 @@ impl Steps<'_> {
     }
 
     /// Returns the check of the free space, and the dump without its branch for a failure.
-    fn dump_running(self, node: &Node, table: Option<&str>, text: String, consolation: &str) -> (Step, Step) {
+    fn dump_running(self, node: &Node, table: Option<&str>, mut text: String, consolation: &str) -> (Step, Step) {
         let saver = self.saver(node);
         let room = format!("Check that {} has room for a dump.", saver.target.place());
         let check = saver.check_space(Isolate, Operation::CheckSpaceWhileRunning, &room, 1);
@@ -166,6 +166,7 @@ impl Steps<'_> {
         let mut allow_queries = Script::new(&saver.shell);
         if !node.is_serving() {
             allow_queries.require_status(&[("wsrep_ready", "OFF")], "the server must be out of service");
+            text += " First keep clients away from it, because an administrator can write from then on.";
             // PXC has no global `wsrep_on`.
             let setting = if saver.shell.host.platform.is_mysql() { "wsrep_dirty_reads=ON" } else { "wsrep_on=OFF" };
             allow_queries.run_commands([saver.shell.sql(&format!("SET GLOBAL read_only=ON, GLOBAL {setting}"))]);
