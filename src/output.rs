@@ -187,6 +187,14 @@ pub(crate) fn open_lock_file(path: &Path) -> Option<File> {
     openat(&directory, &name, flags, Mode::from_raw_mode(0o600)).ok().map(File::from)
 }
 
+/// Creates a file without a name, for data on its way to `output`. It is in the same directory if possible, because the data
+/// may not fit into the one for temporary files.
+pub(crate) fn spool_beside(output: &Path) -> Result<File> {
+    let directory = output.parent().filter(|directory| directory.is_dir() && !output.starts_with("/dev"));
+    let beside = tempfile::tempfile_in(directory.unwrap_or(Path::new(".")));
+    beside.or_else(|_| tempfile::tempfile()).map_err(|error| anyhow!("cannot create a temporary file: {error}"))
+}
+
 /// Creates a directory and its missing parents, with the same symlink checks as for files.
 pub(crate) fn create_directory(path: &Path) -> Result<()> {
     let inside = path.join("file");

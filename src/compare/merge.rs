@@ -3,7 +3,7 @@
 use std::io::{BufWriter, Write};
 use std::path::Path;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Result, anyhow, ensure};
 use galera_rca_host::probe::live::ServerAddress;
 use galera_rca_merge::{Merge, Summary};
 use galera_rca_node::catalog::Catalog;
@@ -11,7 +11,7 @@ use galera_rca_text::printable::sanitize;
 
 use super::CompareArgs;
 use crate::options::OutputFormat;
-use crate::output::{FileVisibility, OutputFile};
+use crate::output::{FileVisibility, OutputFile, spool_beside};
 use crate::polling;
 use crate::progress::{Progress, Unit};
 use crate::terminal::{self, EXIT_OK};
@@ -44,12 +44,7 @@ fn write_file(options: &CompareArgs, side: &str, path: &Path) -> Result<Summary>
     addresses.push(losing.clone());
 
     let mut file = BufWriter::new(OutputFile::new(path, FileVisibility::Owner)?);
-    // The rows may not fit into the directory for temporary files.
-    let directory =
-        path.parent().filter(|directory| directory.is_dir() && !path.starts_with("/dev")).unwrap_or(Path::new("."));
-    let spool =
-        || tempfile::tempfile_in(directory).or_else(|_| tempfile::tempfile()).context("cannot create a temporary file");
-    let spools = [spool()?, spool()?];
+    let spools = [spool_beside(path)?, spool_beside(path)?];
 
     let is_interrupted = terminal::catch_first_interrupt()?;
     let progress = Progress::counting(Unit::Rows, "comparing");

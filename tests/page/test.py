@@ -20,6 +20,8 @@ from driver import DESKTOP, PAGE, PHONE, PROGRAM, ROOT, SAMPLES, THREE_LOGS, Tab
 
 DECISIVE_TEXT = "unable to get local issuer certificate"
 UNSAFE = "[ERROR] WSREP: It may not be safe to bootstrap the cluster from this node."
+# Firefox ESR lacks the command with which Playwright sets media features.
+NO_EMULATION = dict.fromkeys(["color_scheme", "contrast", "forced_colors", "reduced_motion"], "null")
 NODE1 = THREE_LOGS[0].read_bytes()
 
 
@@ -404,7 +406,7 @@ class Page(unittest.TestCase):
 
 class Firefox(unittest.TestCase):
     def test_logs_give_a_report_whose_evidence_opens_the_viewer(self):
-        tab = Tab(self.enterContext(firefox()))
+        tab = Tab(self.enterContext(firefox()), **NO_EMULATION)
         tab("#files").set_input_files(THREE_LOGS)
         expect(tab("#diagnosis-1 .field-rule")).to_contain_text("tls-peer-certificate-untrusted")
         tab("#report .proof mark").first.click()

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
 use galera_rca_diagnosis::follow::event::{
-    Change, FollowEvent, FollowSummary, Impact, IncidentDetails, IncidentEvent, IncidentStatus, Resolution,
+    Change, FollowEvent, FollowSummary, Impact, IncidentDetails, IncidentEvent, IncidentStatus, Repetition, Resolution,
 };
 use galera_rca_diagnosis::follow::state::FollowedNode;
 use galera_rca_document::data::DataAnswer;
@@ -93,7 +93,7 @@ impl EventWriter<'_> {
     fn write_update(&mut self, event: &IncidentEvent) -> io::Result<()> {
         let status = &event.status;
         match event.change {
-            _ if event.is_routine => Ok(()),
+            _ if event.repetition == Repetition::Returns => Ok(()),
             Some(Change::Worse) => self.write_incident(event, label_of(status), &event.news),
             Some(Change::NextStep) => {
                 let label = format!("UPDATED  #{}", status.number);
@@ -136,7 +136,7 @@ impl EventWriter<'_> {
         let (headline, cause) = if has_effect { (headline, &status.title) } else { (&*status.title, &status.cause) };
         let label = format!("{label}  #{}", status.number);
         // It happened while `follow` was stopped, so there is nothing to check or to fix.
-        if status.effect == Impact::None && status.diagnoses.is_empty() {
+        if status.effect == Impact::None && status.diagnoses.is_empty() && status.nodes_missing.is_empty() {
             let start =
                 status.from.map(|from| format!(" at {}", from.format_relative_to(event.at))).unwrap_or_default();
             let text = format!("Began{start}, and is already over: {}", status.title);
@@ -160,7 +160,7 @@ impl EventWriter<'_> {
     /// Writes CHECK and FIX.
     fn write_next_step(&mut self, event: &IncidentEvent) -> io::Result<()> {
         let details = &event.details;
-        if let Some(check) = details.check.as_ref() {
+        if let Some(check) = details.check.as_ref().filter(|_| event.repetition != Repetition::Cause) {
             self.write_command("CHECK", &format!("On {}:", describe_location(&check.on)), &check.run)?;
             self.text.write_field("", &check.confirmation())?;
             self.text.write_field("", &check.missing_values_note())?;

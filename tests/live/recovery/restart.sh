@@ -137,6 +137,21 @@ leave_full_tmp() { on db1 'umount /tmp'; }
 enter_library_removed() { on db1 'mv /usr/lib/*/liburing.so.2 /root'; }
 leave_library_removed() { on db1 'mv /root/liburing.so.2 /usr/lib/"$(uname -m)"-linux-gnu'; }
 
+enter_account_locked_on_peers() {
+    local host
+    sql db1 'CREATE USER locked'
+    for host in db2 db3; do retry 10 sql $host 'SET wsrep_on = OFF; ALTER USER locked ACCOUNT LOCK'; done
+}
+leave_account_locked_on_peers() { sql db1 'DROP USER locked'; }
+enter_replaced_client_key() {
+    local pair=$lab/db1/root/etc/mysql/client
+    openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db1 -keyout $pair-key.pem -out $pair-cert.pem 2>/dev/null
+    chmod 644 $pair-*.pem
+    configure db1 $'ssl_cert = /etc/mysql/client-cert.pem\nssl_key = /etc/mysql/client-key.pem'
+    sleep 2; stop db1; start_until_synced db1; sleep 2
+    openssl genrsa 2048 >$pair-key.pem 2>/dev/null
+}
+
 enter_socket_unit() { on db1 'systemctl -q enable mariadb mariadb.socket'; }
 leave_socket_unit() { on db1 'systemctl -q disable --now mariadb.socket; systemctl -q disable mariadb'; }
 enter_booted_with_socket_unit() {

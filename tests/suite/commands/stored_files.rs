@@ -131,7 +131,7 @@ fn command_lines_of_the_released_manual_are_accepted() {
     let lines = fs::read_to_string(stored("command-lines.txt")).expect("a list");
     assert!(lines.lines().count() > 100);
     // The file of `--defaults-file` must exist.
-    let with_files = lines.replace("monitor.cnf", "README.md").replace("admin.cnf", "README.md");
+    let with_files = lines.replace("monitor.cnf", "rustfmt.toml").replace("admin.cnf", "rustfmt.toml");
     assert_eq!(Vec::from_iter(with_files.lines().filter_map(check_arguments)), Vec::<String>::new());
 }
 

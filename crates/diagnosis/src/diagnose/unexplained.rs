@@ -211,9 +211,11 @@ fn member_outage_faults<'a>(
         }
 
         let unexplained = if has_refuted_cause { REFUTED_CAUSE } else { describe_missing_cause(group) };
+        let is_running = |node: &NodeHistory<'_>| node.present_state().is_some_and(|state| !state.has_ended());
+        let is_observed = effects.model.nodes().any(|node| node.log.is_some() && is_running(node));
         let check = finding_for("member-out-of-service", group, effects.model)
             .with_text("node", list_names(group))
-            .with_text("state", describe_state(group, InputSummary::latest_time(&situation.inputs)))
+            .with_text("state", describe_state(group, is_observed, InputSummary::latest_time(&situation.inputs)))
             .with_text("unexplained", unexplained);
         faults.extend(to_fault(check, Effect::MemberOut, group, effects));
     }
@@ -425,10 +427,12 @@ fn to_fault<'a>(
 }
 
 /// Describes the common state of a group as the predicate of a sentence, such as `are still unreachable`.
-fn describe_state(group: &[FailingMember<'_>], logs_end: Option<ReportTimestamp>) -> String {
+/// `is_observed` is false if every server whose log is in the input has stopped.
+fn describe_state(group: &[FailingMember<'_>], is_observed: bool, logs_end: Option<ReportTimestamp>) -> String {
     let (FailingMember { node, status }, verb) = (group[0], if group.len() == 1 { "is" } else { "are" });
     match node.present_state() {
-        Some(OperationalState::Unreachable) => format!("{verb} still unreachable"),
+        Some(OperationalState::Unreachable) if is_observed => format!("{verb} still unreachable"),
+        Some(OperationalState::Unreachable) => "had not returned when the log ended".to_owned(),
         Some(OperationalState::Joining) => format!("{verb} stuck joining the cluster"),
         Some(OperationalState::Stopped) => format!("{verb} down after a clean shutdown"),
         Some(state) if !state.is_available() && group.len() == 1 && status.since.is_some() => {

@@ -183,6 +183,16 @@ pub struct IncidentDetails {
     pub data: Option<DataAnswer>,
 }
 
+/// What an event says that the reader of the earlier ones already knows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Repetition {
+    None,
+    /// The root cause, and so its check.
+    Cause,
+    /// Everything: absent nodes are returning, which the events of the chain tell too.
+    Returns,
+}
+
 /// The content of an event that opens, updates or resolves an incident.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct IncidentEvent {
@@ -204,9 +214,9 @@ pub struct IncidentEvent {
     pub revises: Option<String>,
     /// What changed, or a remark on how the incident ended. Empty for a newly opened incident.
     pub news: String,
-    /// True if the news is only that absent nodes are returning, which the events of the chain tell too. Not serialized.
+    /// Not serialized.
     #[serde(skip)]
-    pub is_routine: bool,
+    pub repetition: Repetition,
     #[serde(flatten)]
     pub details: IncidentDetails,
 }

@@ -64,6 +64,8 @@ pub(super) struct ReportedCause {
     pub is_root: bool,
     /// It is only a warning, which is no news during a failure.
     pub is_warning: bool,
+    /// The model has inferred it from the events, and no rule has matched it.
+    pub is_inferred: bool,
     /// Until this cluster time, a later line can still refute the cause.
     pub doubtful_until: Option<NaiveDateTime>,
 }
@@ -210,7 +212,7 @@ impl<'a> Observer<'a> {
             awaits_return: out
                 .iter()
                 .chain(&missing)
-                .any(|node| is_shared || !self.was_shut_down_earlier(node, incident)),
+                .any(|node| is_shared || ran_standalone(incident) || !self.was_shut_down_earlier(node, incident)),
             has_standalone_node: has_standalone_node(&out),
             awaits_operator: is_paused || out.iter().any(|node| node.log.is_some() && !is_joining(node)),
             is_committing: impact == Impact::CommitsBlocked && open.iter().all(|found| self.is_committing(found)),
@@ -280,11 +282,9 @@ impl<'a> Observer<'a> {
             has_lost_node || !self.cluster_outages(incident).is_empty()
         });
         // The diagnosis of a standalone server ends with that server, but its writes remain.
-        let ran_standalone =
-            incident.iter().flat_map(|own| &own.events).any(|event| event.kind == EventKind::Standalone);
         match () {
             () if has_failed => Level::Failure,
-            () if ran_standalone => diagnosed.max(Level::Warning),
+            () if ran_standalone(incident) => diagnosed.max(Level::Warning),
             () => diagnosed,
         }
     }
@@ -527,6 +527,7 @@ impl<'a> Observer<'a> {
             title: found.title.clone(),
             is_root,
             is_warning: found.severity < Severity::Error,
+            is_inferred: found.source == Source::Model,
             // The wait counts from the first occurrence, because a loop of starts repeats a fault before its wait has passed.
             doubtful_until: instant(found.first_seen.max(status.from)).map(|first| first + self.absence_wait(found)),
         };
@@ -535,10 +536,14 @@ impl<'a> Observer<'a> {
         match root {
             Some(root) if root.title == status.title => causes.push(cause_of(root, true)),
             // The chain has found what a person did, which says more than any diagnosis.
-            _ if !status.cause.is_empty() => {
-                let (key, title) = (status.title.clone(), status.title.clone());
-                causes.push(ReportedCause { key, title, is_root: true, is_warning: false, doubtful_until: None });
-            }
+            _ if !status.cause.is_empty() => causes.push(ReportedCause {
+                key: status.title.clone(),
+                title: status.title.clone(),
+                is_root: true,
+                is_warning: false,
+                is_inferred: true,
+                doubtful_until: None,
+            }),
             _ => {}
         }
 
@@ -686,6 +691,11 @@ impl<'a> Observer<'a> {
 /// Returns whether a node is joining the cluster at present.
 fn is_joining(node: &NodeHistory<'_>) -> bool {
     node.present_state() == Some(OperationalState::Joining)
+}
+
+/// Returns whether a server was started without Galera during an incident.
+fn ran_standalone(incident: Option<&Incident>) -> bool {
+    incident.iter().flat_map(|own| &own.events).any(|event| event.kind == EventKind::Standalone)
 }
 
 /// Returns whether one of `nodes` runs without Galera at present.

@@ -1,5 +1,8 @@
 //! Decides whether another member can take over the clients of a node.
 
+use std::collections::BTreeSet;
+
+use galera_rca_node::catalog::Fact;
 use galera_rca_node::configuration::address::is_loopback;
 use galera_rca_readiness::joining::is_client_port_closed;
 use galera_rca_text::node_id::NodeId;
@@ -42,6 +45,8 @@ pub enum LimitCause {
     Firewall,
     /// All of its connections are in use.
     Connections,
+    /// It lacks this account of the node, or has other options or privileges for it.
+    Account(String),
 }
 
 /// Returns the strictest limit that the settings of a running member put on its clients.
@@ -66,6 +71,19 @@ fn connection_limit(member: Subject<'_>) -> Option<Limit> {
     is_reached.then(|| Limit { node: member.node.id(), service: Service::NoClients, cause: LimitCause::Connections })
 }
 
+/// Returns a limit if a remote account of the node is not the same on `member`.
+fn account_limit(subject: Subject<'_>, member: Subject<'_>) -> Option<Limit> {
+    let theirs = BTreeSet::from_iter(member.catalog()?.of_kind("account").map(content_of));
+    let mut own = subject.catalog()?.of_kind("account").filter(|fact| fact.name != "localhost");
+    let differing = own.find(|fact| !theirs.is_empty() && !theirs.contains(&content_of(fact)))?;
+    let cause = LimitCause::Account(format!("{}@{}", differing.schema, differing.name));
+    Some(Limit { node: member.node.id(), service: Service::NoClients, cause })
+}
+
+fn content_of(fact: &Fact) -> [&str; 4] {
+    [&fact.schema, &fact.name, &fact.part, &fact.value]
+}
+
 /// Looks among the other data `members` for those that give clients what the node does.
 pub(super) fn judge(subject: Subject<'_>, members: &[Subject<'_>]) -> Result<Coverage, Objection> {
     let own = limit_of(subject);
@@ -73,7 +91,8 @@ pub(super) fn judge(subject: Subject<'_>, members: &[Subject<'_>]) -> Result<Cov
 
     let (mut successors, mut limits) = (Vec::new(), Vec::new());
     for member in members.iter().filter(|member| member.is_seen_serving()) {
-        match connection_limit(*member).or_else(|| limit_of(*member)).filter(|limit| limit.service < needed) {
+        let strict = connection_limit(*member).or_else(|| account_limit(subject, *member));
+        match strict.or_else(|| limit_of(*member)).filter(|limit| limit.service < needed) {
             Some(limit) => limits.push(limit),
             None if member.setting("read_only").is_some() && is_seen_synced(*member) => {
                 successors.push(member.node.id())

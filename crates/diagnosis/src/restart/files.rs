@@ -63,6 +63,7 @@ fn about_next_start(subject: Subject<'_>, readiness: &Readiness) -> Vec<Objectio
         objections.extend(check_encryption(subject, files));
         objections.extend(unproven::objections(subject, files));
     }
+    objections.extend(check_client_key(subject, files).map(Objection::from));
     for tls in tls_settings(files) {
         objections.extend(check_key(subject, files, &tls).map(Objection::from));
         objections.extend(match tls.purpose {
@@ -199,6 +200,15 @@ fn check_key(subject: Subject<'_>, files: &NodeConfig, tls: &TlsSettings) -> Opt
     let has_key = subject.evidence.host_env.tls_file(files, Path::new(key)).is_some();
     let is_proven = is_older_than_start(subject, key) && is_older_than_start(subject, &tls.certificate.path);
     (!has_key && !is_proven).then_some(Doubt::KeyPair)
+}
+
+/// Checks that a start has loaded the pair of files for SQL clients, unless the checks of the cluster's TLS cover it.
+fn check_client_key(subject: Subject<'_>, files: &NodeConfig) -> Option<Doubt> {
+    let pair = [files.server.value("ssl_cert")?, files.server.value("ssl_key")?];
+    let is_pair =
+        |tls: &TlsSettings| tls.certificate.path == pair[0] && tls.key.as_ref().is_some_and(|key| key.path == pair[1]);
+    let changed = pair.into_iter().find(|path| !is_older_than_start(subject, path))?;
+    (!tls_settings(files).iter().any(is_pair)).then(|| Doubt::UnprovenResource(changed.to_owned()))
 }
 
 /// Checks the certificate against the CAs that the running servers have loaded. A reload can add others, but it leaves no

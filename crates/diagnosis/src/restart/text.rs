@@ -63,6 +63,7 @@ fn describe_limit(Limit { node, cause, .. }: &Limit) -> String {
     match cause {
         LimitCause::Variable(name, value) => format!("{node} has {name}={value}"),
         LimitCause::Firewall => format!("the firewall of {node} blocks its client port"),
+        LimitCause::Account(account) => format!("the account {account} differs on {node}"),
         LimitCause::Connections => format!("{node} has reached max_connections"),
     }
 }

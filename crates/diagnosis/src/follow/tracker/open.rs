@@ -13,7 +13,8 @@ use galera_rca_text::prose::format_name_list;
 use serde::{Deserialize, Serialize};
 
 use super::super::event::{
-    Change, FollowEvent, Impact, IncidentEvent, IncidentNotice, IncidentStatus, Resolution, SCHEMA, event_time,
+    Change, FollowEvent, Impact, IncidentEvent, IncidentNotice, IncidentStatus, Repetition, Resolution, SCHEMA,
+    event_time,
 };
 use super::super::observed::{Level, ObservedIncident, describe_absences, instant};
 use super::TrackerInput;
@@ -23,6 +24,9 @@ const MAX_REMEMBERED: usize = 200;
 
 /// A chain gives the events of several nodes within this time the time of the first.
 const MAX_EVENT_SHIFT: TimeDelta = TimeDelta::seconds(5);
+
+/// A start gets a line of its own only if its outcome is not known within this time.
+const START_OUTCOME_WAIT: TimeDelta = TimeDelta::seconds(6);
 
 /// The shortest time between two lines that count the failed starts of a node.
 const REPETITION_INTERVAL: TimeDelta = TimeDelta::minutes(1);
@@ -34,6 +38,9 @@ pub(super) struct OpenIncident {
     /// The number of `updated` events so far.
     updates: u64,
     worst_effect: Impact,
+    /// Whether a block has reported a split brain.
+    #[serde(default)]
+    has_had_split_brain: bool,
     /// The node, kind and time of each event of the chain that has been reported.
     events: Vec<(NodeId, EventKind, Option<NaiveDateTime>)>,
     /// The keys of the causes that have been reported.
@@ -68,6 +75,7 @@ impl OpenIncident {
             status,
             updates,
             worst_effect,
+            has_had_split_brain: false,
             events,
             causes,
             root: None,
@@ -130,12 +138,19 @@ impl OpenIncident {
         let is_worse = self.is_worse_than(&before, observed);
         self.had_observer = observed.has_observer;
         self.worst_effect = self.worst_effect.max(self.status.effect);
+        let earlier_root = self.root.clone();
         if is_worse {
             self.record_block(observed);
         }
+        let is_root_known = earlier_root.is_some() && earlier_root == self.root;
 
-        for event in &observed.events {
-            events.extend(self.report_event(event, input.now));
+        for (index, event) in observed.events.iter().enumerate() {
+            let is_start = event.kind == EventKind::Start;
+            if is_start && has_outcome(event, &observed.events[index + 1..]) {
+                self.record_event(event);
+            } else if !is_start || instant(event.at).is_none_or(|at| input.has_lasted(at, START_OUTCOME_WAIT)) {
+                events.extend(self.report_event(event, input.now));
+            }
         }
 
         if let Some(remark) = observed.remark.clone().filter(|remark| remember(&mut self.remarks, remark.clone())) {
@@ -162,7 +177,11 @@ impl OpenIncident {
             self.updates += 1;
             let mut event = self.event("updated", Some(observed), news, input.now);
             event.change = Some(change);
-            event.is_routine = is_routine && change == Change::Effect;
+            event.repetition = match change {
+                Change::Effect if is_routine => Repetition::Returns,
+                Change::Worse if is_root_known => Repetition::Cause,
+                _ => Repetition::None,
+            };
             event.revises = is_revised.then(|| before.rule.clone());
             events.push(FollowEvent::Updated(event));
         }
@@ -181,7 +200,8 @@ impl OpenIncident {
     /// Returns whether the cluster served `before`, and no further node is absent now.
     fn has_only_returns(&self, before: &IncidentStatus) -> bool {
         let was_absent = |node| before.nodes_out.contains(node) || before.nodes_missing.contains(node);
-        before.effect <= Impact::NodeOut
+        // The event that ends a risk to the data, such as an SST, has a line of its own.
+        (before.effect <= Impact::NodeOut || (before.effect == Impact::DataAtRisk && !before.nodes_out.is_empty()))
             && matches!(self.status.effect, Impact::None | Impact::NodeOut)
             && self.status.nodes_out.iter().chain(&self.status.nodes_missing).all(was_absent)
     }
@@ -239,7 +259,10 @@ impl OpenIncident {
     fn report_causes(&mut self, observed: &ObservedIncident, input: &TrackerInput<'_>) -> Vec<String> {
         let mut lines = Vec::new();
         for cause in &observed.causes {
-            let is_minor = cause.is_warning && self.status.pages;
+            // What the model finds after a split brain is its consequence, which the events of the chain tell.
+            let is_consequence = cause.is_inferred && self.has_had_split_brain;
+            let is_told = self.root.as_ref().is_some_and(|(_, title)| *title == cause.title);
+            let is_minor = (cause.is_warning && self.status.pages) || is_consequence || is_told;
             let is_certain = input.is_final || cause.doubtful_until <= Some(input.now);
             if !is_minor && is_certain && remember(&mut self.causes, cause.key.clone()) {
                 if !cause.is_root {
@@ -287,8 +310,9 @@ impl OpenIncident {
         };
     }
 
-    /// Records that the root cause, FIX is being reported.
+    /// Records that the effect, the root cause and FIX are being reported.
     fn record_block(&mut self, observed: &ObservedIncident) {
+        self.has_had_split_brain |= observed.status.effect == Impact::SplitBrain;
         if let Some(root) = observed.causes.iter().find(|cause| cause.is_root) {
             remember(&mut self.causes, root.key.clone());
             self.root = Some((root.key.clone(), root.title.clone()));
@@ -375,10 +399,16 @@ impl OpenIncident {
             resolution: None,
             revises: None,
             news,
-            is_routine: false,
+            repetition: Repetition::None,
             details: observed.map(|observed| observed.details.clone()).unwrap_or_default(),
         })
     }
+}
+
+/// Returns whether the `later` events of a chain tell what became of each node of a `start`.
+fn has_outcome(start: &KeyEvent, later: &[KeyEvent]) -> bool {
+    let outcomes = later.iter().filter(|event| !matches!(event.kind, EventKind::Start | EventKind::Fault));
+    start.nodes.iter().all(|node| outcomes.clone().any(|event| event.nodes.contains(node)))
 }
 
 /// Identifies what the reader must do first, or returns `None` if that is only to wait. The precautions around a repair
