@@ -277,7 +277,7 @@ fn build_ticket(
     let mut redactor = Redactor::from_logs(logs, redaction.redact_uuids);
     redactor.add_discovered_files(&reading);
     if options.bundle.is_none() {
-        redactor.restrict_to(serde_json::to_value(&ticket)?);
+        redactor.restrict_to(ticket.to_json()?);
     } else if node_files.scan(&options.analysis.logs.export_split, &mut redactor).is_err() {
         bail!(
             "no bundle was written, because the logs contain too many distinct SQL statements and row values to redact \

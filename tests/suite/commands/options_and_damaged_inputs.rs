@@ -241,6 +241,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("follow", "", "--alertmanager http://127.0.0.1:1", Adds("alertmanager at 127.0.0.1:1")),
     ("follow", "", "--otlp http://127.0.0.1:1", Adds("otlp at 127.0.0.1:1")),
     ("follow", "--webhook-secret-file ca.key - <short.log", "--webhook http://127.0.0.1:1", Adds("webhook at")),
+    ("follow", "--webhook http://127.0.0.1:1 - <short.log", "--webhook-format text", Adds("webhook at")),
     ("follow", "", "--webhook-secret-file absent", Adds("cannot read absent")),
     ("follow", "", "--alertmanager-headers-file hook", Adds("hook:2")),
     ("follow", "", "--webhook-headers-file hook", Adds("hook:2")),

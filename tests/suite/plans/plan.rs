@@ -454,7 +454,11 @@ fn an_inconsistent_node_is_dumped_and_its_data_is_moved_aside() {
     assert_eq!(plan.steps.remove(0).action, Action::Collect, "one log cannot show which node has which data");
 
     let changes = changes(&plan);
-    let [_, dump, stop, copy, delete, start] = &changes[..] else { panic!("{changes:#?}") };
+    let [_, dump, stop, copy, delete, start, reading @ .., merge, apply, _] = &changes[..] else {
+        panic!("{changes:#?}")
+    };
+    assert!(reading.iter().all(|command| command.contains("/read")), "only a copy of the save is opened: {reading:#?}");
+    assert!(merge.contains("--merge-from db3:") && apply.ends_with("< db3-merge.sql"), "{changes:#?}");
     assert!(dump.contains(" shop t > ") && copy.contains(".saved-") && delete.contains("rm -r"), "{changes:#?}");
     assert_eq!(stop, "db3: sudo systemctl stop mariadb");
     assert!(

@@ -136,8 +136,11 @@ pub fn redact_ticket(mut ticket: Ticket, redactor: &mut Redactor) -> serde_json:
         redactor.end_log();
     }
 
-    let mut redacted = Ticket::from_json(redactor.redact_value(ticket.to_json()?))?;
-    redacted.document.original_screen = Some(screen::selection(&ticket.document));
+    let (json, selection) = (ticket.to_json()?, screen::selection(&ticket.document));
+    // The JSON and the two tickets would otherwise be in memory at the same time.
+    drop(ticket);
+    let mut redacted = Ticket::from_json(redactor.redact_value(json))?;
+    redacted.document.original_screen = Some(selection);
     Ok(Ticket { redaction: RedactionSummary { done: true, replaced: redactor.replacement_counts() }, ..redacted })
 }
 

@@ -14,21 +14,23 @@ use super::{MAX_NESTING_DEPTH, sensitive_envelope_spans};
 /// All strings that will be redacted.
 #[derive(Clone, Debug)]
 pub(super) struct OutputText {
-    data: Value,
+    strings: BTreeSet<String>,
     /// Built on first use, because few logs have so many secrets that it is needed.
     index: OnceLock<SuffixIndex>,
 }
 
 impl OutputText {
-    /// Wraps the JSON value whose strings will be redacted.
+    /// Keeps the distinct strings of a JSON value, which take a fraction of its memory.
     pub(super) fn new(data: Value) -> Self {
-        Self { data, index: OnceLock::new() }
+        let mut strings = BTreeSet::new();
+        add_strings(data, &mut strings);
+        Self { strings, index: OnceLock::new() }
     }
 
     /// Returns the length in bytes of the longest prefix of `key` that occurs after a word boundary. `key` must have no
     /// ASCII capitals, and the case of the output is ignored.
     pub(super) fn longest_prefix_len(&self, key: &[u8]) -> usize {
-        let SuffixIndex { text, suffixes } = self.index.get_or_init(|| SuffixIndex::new(&self.data));
+        let SuffixIndex { text, suffixes } = self.index.get_or_init(|| SuffixIndex::new(&self.strings));
         let position = suffixes.partition_point(|suffix| text[suffix.clone()] < *key);
 
         let neighbors = suffixes.iter().skip(position.saturating_sub(1)).take(2);
@@ -45,9 +47,11 @@ struct SuffixIndex {
 }
 
 impl SuffixIndex {
-    fn new(data: &Value) -> Self {
+    fn new(strings: &BTreeSet<String>) -> Self {
         let mut lines = BTreeSet::new();
-        add_strings(data, &mut lines);
+        for string in strings {
+            add_lines(string.as_bytes(), MAX_NESTING_DEPTH, &mut lines);
+        }
 
         let (mut text, mut suffixes) = (Vec::new(), Vec::new());
         for line in lines {
@@ -62,11 +66,13 @@ impl SuffixIndex {
     }
 }
 
-fn add_strings(value: &Value, lines: &mut BTreeSet<Vec<u8>>) {
+fn add_strings(value: Value, strings: &mut BTreeSet<String>) {
     match value {
-        Value::String(text) => add_lines(text.as_bytes(), MAX_NESTING_DEPTH, lines),
-        Value::Array(list) => list.iter().for_each(|item| add_strings(item, lines)),
-        Value::Object(fields) => fields.values().for_each(|field| add_strings(field, lines)),
+        Value::String(text) => {
+            strings.insert(text);
+        }
+        Value::Array(list) => list.into_iter().for_each(|item| add_strings(item, strings)),
+        Value::Object(fields) => fields.into_values().for_each(|field| add_strings(field, strings)),
         _ => {}
     }
 }

@@ -216,7 +216,7 @@ impl ScreenLayout {
     /// Returns one field for each label. The headline is not among them.
     pub(super) fn into_fields(self) -> Vec<sections::Block<'static>> {
         let mut fields = Vec::new();
-        for block in self.blocks {
+        for block in self.blocks.into_iter().filter(|block| !block.paragraphs.is_empty()) {
             let mut items = Vec::from_iter(block.paragraphs.into_iter().flat_map(Paragraph::into_items));
             items.dedup_by(|later, earlier| match (earlier, later) {
                 (Item::Quotation(lines), Item::Quotation(more)) => {

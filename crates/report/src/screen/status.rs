@@ -3,6 +3,7 @@
 use super::FirstScreen;
 use super::layout::Priority::{Explanation, Fact, Stock};
 use crate::summary;
+use galera_rca_document::Source;
 use galera_rca_rules::tag::Tag;
 
 impl FirstScreen<'_> {
@@ -11,6 +12,10 @@ impl FirstScreen<'_> {
         let document = self.document;
         if document.is_message_without_context() {
             return;
+        }
+        // The log of an operator or of a job has a fault, but no node of its own.
+        if document.now.is_empty() && document.headline_diagnosis().is_some_and(|first| first.source == Source::Log) {
+            return self.layout.add_text("STATUS", Fact, "Unknown: the input has no log of a server.");
         }
 
         // After a clean shutdown of all nodes, the sentence would only repeat the rows below.
