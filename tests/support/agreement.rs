@@ -284,7 +284,10 @@ fn of_data_and_fix(document: &Document) -> Vec<String> {
 
     for item in document.fix.iter().flat_map(|fix| &fix.items) {
         if let Some(statement) = none_lost.filter(|_| matches!(item.action, Action::Decide | Action::Merge)) {
-            let keeps_all = item.recommended.as_ref().is_some_and(|node| statement.text.contains(node.name()));
+            // FIX offers no `--keep` for a bootstrap by an operator, so only the step has that node.
+            let step = document.plan.iter().flat_map(|plan| &plan.steps).find(|step| step.text == item.text);
+            let kept = item.recommended.as_ref().or_else(|| step?.recommended.as_ref());
+            let keeps_all = kept.is_some_and(|node| statement.text.contains(node.name()));
             if !keeps_all || item.text.contains("continue without") {
                 problems.push(format!("DATA says '{}', and FIX '{}'", statement.text, item.text));
             }

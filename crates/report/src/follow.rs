@@ -26,7 +26,7 @@ use super::summary::format_duration_range;
 use super::text::{LABEL_WIDTH, TextOptions, TextWriter, risk_suffix, severity_style, wrap};
 
 /// The note for a failure whose end the server does not log.
-const UNLOGGED_END: &str = "The end of this cannot be seen in the log. The incident is closed when its lines stop.";
+const UNLOGGED_END: &str = "If its end cannot be seen in the log, the incident is closed when its lines stop.";
 
 /// Writes one event as terminal text. An incident gets a block when it opens or gets worse.
 /// Everything else is one line. It is wrapped only if `is_terminal` is set, so that it can be searched for in a file.

@@ -241,6 +241,7 @@ fn the_repair_of_a_standalone_server_does_not_withdraw_its_incident() {
 fn a_bootstrap_without_the_last_known_members_is_a_warning() {
     let text = Replay::of(scanner(), &[("db3", &read_journal("bootstrap-beside-members", "db3"))]).text();
     assert!(text.contains("WARNING  #1  The cluster was bootstrapped without db1 and db2"), "{text}");
+    assert!(!text.contains("Planned shutdown of db1") && !text.contains("Planned restart of db1"), "{text}");
 }
 
 #[test]
@@ -332,7 +333,9 @@ fn a_full_disk_is_closed_when_its_lines_stop_and_opens_again_with_the_next() {
     replay.wait(600);
     let text = replay.text();
     assert!(
-        text.contains("Commits are blocked.") && text.contains("cannot be seen") && resolutions(&replay).is_empty(),
+        text.contains("Commits are blocked, as far as")
+            && text.contains("cannot be seen")
+            && resolutions(&replay).is_empty(),
         "{text}"
     );
     replay.wait(600);

@@ -184,8 +184,7 @@ impl<'a> Observer<'a> {
             && !missing.is_empty()
             && let Some(doubt) = remark.take()
         {
-            let title = format!("The cluster was bootstrapped without {}", format_name_list(&status.nodes_missing));
-            (status.title, status.cause, level) = (title, doubt, level.max(Level::Warning));
+            (status.cause, level) = (doubt, level.max(Level::Warning));
         }
         let details = self.details(incident, root, lead, &status, level);
         let outages = incident.map(|incident| incident.outages.clone()).unwrap_or_default();
@@ -351,13 +350,16 @@ impl<'a> Observer<'a> {
         let is_missing = |node: &&NodeHistory<'_>| {
             let is_listed = out.iter().any(|other| other.name == node.name);
             let is_out = node.open_outage().is_some() && (node.log.is_some() || has_observer);
-            // A node that has left after the end of this incident belongs to the next one.
-            let has_left_since = node.open_outage().is_some_and(|outage| {
-                !incident.is_open && (outage.is_planned || outage.has_failure) && outage.start.at > instant(incident.to)
-            });
-            (node.is_awaited || is_out) && !is_listed && !has_left_since && !self.model.was_removed(node)
+            (node.is_awaited || is_out) && !is_listed && !self.model.was_removed(node)
         };
-        self.model.data_nodes_of(incident.cluster).filter(is_missing).collect()
+        let has_left_since = |node: &&NodeHistory<'_>| {
+            node.open_outage().is_some_and(|outage| {
+                !incident.is_open && (outage.is_planned || outage.has_failure) && outage.start.at > instant(incident.to)
+            })
+        };
+        let missing = Vec::from_iter(self.model.data_nodes_of(incident.cluster).filter(is_missing));
+        // If the cluster was whole at the end of this incident, those that have left since belong to the next one.
+        if missing.iter().all(has_left_since) { Vec::new() } else { missing }
     }
 
     /// Returns whether an incident had long been over when a node left again. Whoever is absent now belongs to the later one.
@@ -381,18 +383,14 @@ impl<'a> Observer<'a> {
 
     /// Says so if the followed logs cannot show that a bootstrap during an incident was made from the newest data.
     fn describe_unproven_bootstrap(&self, incident: &Incident) -> Option<String> {
-        let (_, history) = self.model.data_histories().iter().find(|(cluster, _)| *cluster == incident.cluster)?;
-        let point = history.formations.last().filter(|point| point.line.at >= instant(incident.from))?;
-        let is_chosen = matches!(point.formation, Formation::Bootstrap | Formation::Forced);
-        if !is_chosen || !self.model.may_have_passed_over_unseen_data(point) {
-            return None;
-        }
+        let node = self.model.unproven_bootstrap(incident.cluster, (instant(incident.from), None));
+        let node = node.filter(|node| incident.nodes.contains(node))?;
 
         let collect = self.document.plan.as_ref().and_then(|plan| collect_command(&plan.steps)).unwrap_or_else(|| {
             let names = Vec::from_iter(self.model.data_nodes_of(incident.cluster).map(|node| node_argument(node.name)));
             format!("galera-rca collect {}", names.join(" "))
         });
-        Some(format!("This log cannot show that {} had the newest data. To find out, run `{collect}`.", point.node))
+        Some(format!("This log cannot show that {node} had the newest data. To find out, run `{collect}`."))
     }
 
     /// Returns how long the log of a node may take to refute its loss. Both sides of a partition list each other as lost, and
@@ -630,6 +628,12 @@ impl<'a> Observer<'a> {
         };
 
         let outages = incident.map_or(&[][..], |incident| &incident.cluster_outages);
+        // A peer without a log may have been back at once.
+        let uncertain_seconds = |outage: &ClusterOutage| {
+            let known = self.model.cluster_outages(incident?.cluster);
+            let own = known.iter().find(|known| known.earliest_start == Some(outage.from.instant()));
+            own.filter(|own| own.may_end_earlier).map(|_| outage.seconds).or(outage.uncertain_seconds)
+        };
         IncidentDetails {
             impact: self.describe_impact(incident, status),
             evidence: root.iter().flat_map(|root| &root.evidence).take(MAX_EVIDENCE_LINES).cloned().collect(),
@@ -642,10 +646,7 @@ impl<'a> Observer<'a> {
             is_end_unlogged: level == Level::Failure && lead.is_some_and(|lead| self.ends_silently(lead)),
             seconds: incident.and_then(|incident| incident.seconds),
             uncertain_seconds: incident.and_then(|incident| incident.uncertain_seconds),
-            uncertain_down_seconds: outages
-                .iter()
-                .filter_map(|outage| outage.uncertain_seconds)
-                .reduce(i64::saturating_add),
+            uncertain_down_seconds: outages.iter().filter_map(uncertain_seconds).reduce(i64::saturating_add),
             down_seconds: outages.iter().map(|outage| outage.seconds).reduce(i64::saturating_add),
             split_brain: incident.is_some_and(|incident| incident.split_brain),
             data: incident.map(Incident::data_answer),
@@ -677,7 +678,8 @@ impl<'a> Observer<'a> {
             Impact::ClusterDown => vec!["The cluster is down, as far as the followed logs show.".to_owned()],
             Impact::SplitBrain => vec!["Split brain: two primary components accept writes.".to_owned()],
             Impact::DataAtRisk => vec!["Data is at risk.".to_owned(), out],
-            Impact::CommitsBlocked => vec!["Commits are blocked.".to_owned(), out],
+            Impact::CommitsBlocked if is_complete => vec!["Commits are blocked.".to_owned(), out],
+            Impact::CommitsBlocked => vec!["Commits are blocked, as far as the followed logs show.".to_owned(), out],
             Impact::NodeOut if has_observer => vec![out, self.describe_service()],
             Impact::NodeOut if is_complete && followed_count > 1 => vec![out],
             Impact::NodeOut => vec![out, "No followed log shows the other nodes now.".to_owned()],

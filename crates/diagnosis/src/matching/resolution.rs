@@ -76,12 +76,13 @@ pub(crate) fn resolve_all(model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -
     for (fault, resolved) in faults.iter().zip(&resolutions) {
         if resolved.is_none() && fault.rule.severity >= Severity::Error {
             accounted_for.extend(fault.at_fault.iter().map(|node| (node.cluster, node.name)));
-            accounted_for.extend(fault.nodes_still_down(model));
+            accounted_for.extend(fault.nodes_still_down(model, None));
         }
     }
     for (fault, resolved) in faults.iter().zip(&mut resolutions) {
         let is_at_fault = |(_, name): NodeKey<'_>| fault.at_fault.iter().any(|node| node.name == name);
-        if fault.nodes_still_down(model).any(|node| !is_at_fault(node) && !accounted_for.contains(&node)) {
+        let end = resolved.as_ref().map(|resolved| resolved.at);
+        if fault.nodes_still_down(model, end).any(|node| !is_at_fault(node) && !accounted_for.contains(&node)) {
             *resolved = None;
         }
     }
@@ -622,9 +623,19 @@ impl<'a> FaultScope<'a> {
     }
 
     /// Returns the involved nodes that failed and have not returned.
-    fn nodes_still_down(&self, model: &ClusterModel<'_>) -> impl Iterator<Item = NodeKey<'a>> {
-        let is_down = |tied: &NodeOutage<'_>| tied.outage.end.is_none() && tied.outage.has_failure;
-        self.involved_outages(model).into_iter().filter(is_down).map(|tied| (tied.node.cluster, tied.node.name))
+    /// A server that has died without a line is not among them if it was still alive at the `end` of the fault.
+    fn nodes_still_down(
+        &self,
+        model: &ClusterModel<'_>,
+        end: Option<NaiveDateTime>,
+    ) -> impl Iterator<Item = NodeKey<'a>> + use<'a> {
+        let mut outages = self.involved_outages(model);
+        outages.retain(|tied| {
+            let has_outlived =
+                tied.node.live.is_not_running() && end.is_some() && model.earliest_start(tied.node, tied.outage) >= end;
+            tied.outage.end.is_none() && tied.outage.has_failure && !has_outlived
+        });
+        outages.into_iter().map(|tied| (tied.node.cluster, tied.node.name))
     }
 }
 

@@ -1,12 +1,15 @@
 //! Answers questions about a node's latest server process that go beyond its state: its view, its seqno, and whether its
 //! peers can reach it.
 
+use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Event;
+use galera_rca_text::node_id::NodeId;
 
 use super::Moment;
-use super::data_history::BootstrapPoint;
+use super::data_history::{BootstrapPoint, Formation};
 use super::{ClusterModel, NodeHistory};
 use crate::identity::id::is_same_id;
+use crate::ids::ClusterId;
 use crate::membership::View;
 
 impl<'a> ClusterModel<'a> {
@@ -15,6 +18,22 @@ impl<'a> ClusterModel<'a> {
         let log = self.log_of(node)?;
         let (record, view) = log.membership.views().next_back()?;
         (record.process + 1 == log.process_count()).then_some(view)
+    }
+
+    /// Returns the node of the latest bootstrap in a period, if it may have passed over the data of a member without a log.
+    /// A period without an end lasts until now.
+    pub fn unproven_bootstrap(
+        &self,
+        cluster: ClusterId,
+        (from, to): (Option<NaiveDateTime>, Option<NaiveDateTime>),
+    ) -> Option<NodeId> {
+        // That spares the analysis of complete logs the search.
+        self.data_nodes_of(cluster).find(|node| node.log.is_none())?;
+        let (_, history) = self.data_histories().iter().find(|(own, _)| *own == cluster)?;
+        let point = history.formations.iter().rfind(|point| to.is_none() || point.line.at <= to)?;
+        let is_chosen = matches!(point.formation, Formation::Bootstrap | Formation::Forced);
+        (is_chosen && point.line.at >= from && self.may_have_passed_over_unseen_data(point))
+            .then(|| self.node(cluster, &point.node).map(NodeHistory::id))?
     }
 
     /// Returns whether the last primary view before a bootstrap had a data node without a log. That node may have gone on.

@@ -115,7 +115,7 @@ impl ListedIncident<'_> {
             is_lower_bound: self.is_lower_bound(),
             uncertain_seconds: self.uncertain_seconds(model),
             root: root.map(|root| root.rank),
-            title: root.map_or_else(|| self.title_without_cause(&nodes), |root| root.title.clone()),
+            title: root.map_or_else(|| self.title_without_cause(model, &nodes), |root| root.title.clone()),
             diagnoses: diagnoses.iter().map(|diagnosis| diagnosis.rank).collect(),
             nodes,
             is_split_unproven: false,
@@ -140,7 +140,14 @@ impl ListedIncident<'_> {
         self.outages.iter().any(|(_, outage)| outage.start.at == start)
     }
 
-    fn title_without_cause(&self, nodes: &[NodeId]) -> String {
+    /// Returns the node that was bootstrapped during this incident, if members without a log may have had newer data.
+    fn unproven_bootstrap(&self, model: &ClusterModel<'_>) -> Option<NodeId> {
+        let period = (self.from, self.to.filter(|_| !self.is_open));
+        let node = model.unproven_bootstrap(self.cluster, period)?;
+        self.outages.iter().any(|(own, _)| own.id() == node).then_some(node)
+    }
+
+    fn title_without_cause(&self, model: &ClusterModel<'_>, nodes: &[NodeId]) -> String {
         let names = format_name_list(nodes);
         let mut standalone = BTreeSet::new();
         for (node, outage) in &self.outages {
@@ -151,6 +158,11 @@ impl ListedIncident<'_> {
         match self.kind() {
             IncidentKind::Planned if !standalone.is_empty() => {
                 format!("{} ran without Galera", format_name_list(&Vec::from_iter(standalone)))
+            }
+            // The others may never have stopped, so they are not part of a planned restart.
+            IncidentKind::Planned if let Some(node) = self.unproven_bootstrap(model) => {
+                let others = model.data_nodes_of(self.cluster).map(NodeHistory::id).filter(|other| *other != node);
+                format!("The cluster was bootstrapped without {}", format_name_list(&Vec::from_iter(others)))
             }
             IncidentKind::Planned if self.is_open => format!("Planned shutdown of {names}"),
             IncidentKind::Planned => format!("Planned restart of {names}"),
