@@ -148,7 +148,7 @@ enter_replaced_client_key() {
     openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db1 -keyout $pair-key.pem -out $pair-cert.pem 2>/dev/null
     chmod 644 $pair-*.pem
     configure db1 $'ssl_cert = /etc/mysql/client-cert.pem\nssl_key = /etc/mysql/client-key.pem'
-    sleep 2; stop db1; start_until_synced db1; sleep 2
+    sleep 2; restart_server db1; sleep 2
     openssl genrsa 2048 >$pair-key.pem 2>/dev/null
 }
 

@@ -241,7 +241,22 @@ fn the_repair_of_a_standalone_server_does_not_withdraw_its_incident() {
 fn a_bootstrap_without_the_last_known_members_is_a_warning() {
     let text = Replay::of(scanner(), &[("db3", &read_journal("bootstrap-beside-members", "db3"))]).text();
     assert!(text.contains("WARNING  #1  The cluster was bootstrapped without db1 and db2"), "{text}");
-    assert!(!text.contains("Planned shutdown of db1") && !text.contains("Planned restart of db1"), "{text}");
+}
+
+#[test]
+fn members_that_a_bootstrap_has_passed_over_are_not_called_restarted() {
+    let mut replay = Replay::of(scanner(), &[("db2", &read_journal("bootstrap-beside-members-and-rejoin", "db2"))]);
+    replay.wait(10);
+    let text = replay.text();
+    let last = text.lines().rfind(|line| line.contains("RESOLVED")).expect("an end");
+    assert!(last.contains("s. The cluster was bootstrapped without db1 and db3."), "{text}");
+}
+
+#[test]
+fn an_outage_whose_end_no_followed_log_shows_has_only_an_upper_bound() {
+    let mut replay = Replay::of(scanner(), &[("db3", &read_journal("bootstrap-while-stopped", "db3"))]);
+    replay.wait(10);
+    assert!(replay.text().contains("no node in service for up to 3min 28s"), "{}", replay.text());
 }
 
 #[test]
