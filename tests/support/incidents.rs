@@ -173,6 +173,11 @@ pub(crate) fn sampled_count(count: u32) -> u32 {
     if are_inputs_sampled() { count / SAMPLING_INTERVAL } else { count }
 }
 
+/// Scales the number of seeds of a slow property test: all of `count` at night, a quarter in CI, and otherwise a tenth.
+pub(crate) fn seed_count(count: u32) -> u32 {
+    if are_all_incidents_selected() || are_inputs_sampled() { sampled_count(count) } else { count / 4 }
+}
+
 /// Returns whether an input is in a fixed sample of about one in `interval`. Its name decides, so that a new input does
 /// not displace another.
 fn is_in_sample(name: &str, interval: u32) -> bool {

@@ -22,6 +22,7 @@ const STATES: &[(&str, &[Question])] = &[
     ("peers_read_only", &[("all", 1, "db2 has read_only=ON, and db3 has read_only=ON"), ("db2", 0, "[no-writes]")]),
     ("peer_without_network", &[("all", 1, "db2 has bind_address=127.0.0.1")]),
     ("account_locked_on_peers", &[("all", 1, "the account locked@% differs on db2")]),
+    ("client_tls", &[("db1", 0, ""), ("all", 0, "")]),
     ("replaced_client_key", &[("db1", 2, "[resource-unproven:/etc/mysql/client-key.pem]")]),
     ("no_name_resolves", &[("db1", 1, "[peer-names-do-not-resolve]"), ("all", 1, "")]),
     ("binary_logs_removed", &[("db1", 1, "[last-binary-log-missing]")]),

@@ -143,14 +143,16 @@ enter_account_locked_on_peers() {
     for host in db2 db3; do retry 10 sql $host 'SET wsrep_on = OFF; ALTER USER locked ACCOUNT LOCK'; done
 }
 leave_account_locked_on_peers() { sql db1 'DROP USER locked'; }
-enter_replaced_client_key() {
+enter_client_tls() {
     local pair=$lab/db1/root/etc/mysql/client
     openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=db1 -keyout $pair-key.pem -out $pair-cert.pem 2>/dev/null
     chmod 644 $pair-*.pem
     configure db1 $'ssl_cert = /etc/mysql/client-cert.pem\nssl_key = /etc/mysql/client-key.pem'
     sleep 2; restart_server db1; sleep 2
-    openssl genrsa 2048 >$pair-key.pem 2>/dev/null
 }
+enter_replaced_client_key() { enter_client_tls; openssl genrsa 2048 >$lab/db1/root/etc/mysql/client-key.pem 2>/dev/null; }
+leave_client_tls() { restore_and_restart db1; }
+leave_replaced_client_key() { restore_and_restart db1; }
 
 enter_socket_unit() { on db1 'systemctl -q enable mariadb mariadb.socket'; }
 leave_socket_unit() { on db1 'systemctl -q disable --now mariadb.socket; systemctl -q disable mariadb'; }

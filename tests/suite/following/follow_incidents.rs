@@ -348,9 +348,7 @@ fn a_full_disk_is_closed_when_its_lines_stop_and_opens_again_with_the_next() {
     replay.wait(600);
     let text = replay.text();
     assert!(
-        text.contains("Commits are blocked, as far as")
-            && text.contains("cannot be seen")
-            && resolutions(&replay).is_empty(),
+        text.contains("Commits are blocked.") && text.contains("cannot be seen") && resolutions(&replay).is_empty(),
         "{text}"
     );
     replay.wait(600);

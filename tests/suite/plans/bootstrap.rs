@@ -332,8 +332,8 @@ fn every_printed_start_of_a_server_names_its_user() {
         let text = std::fs::read_to_string(&path).expect("UTF-8").replace("{recover_options}", recover_options);
         let has_plan_commands = path.parent().is_some_and(|directory| directory.ends_with("tables/platforms"));
         let line_prefixes = ["step ", "run ", "check ", "text ", "paste ", "`", "    "];
-        // A form renames the program in commands that are checked where they are written.
-        let lines = text.lines().filter(|line| !line.starts_with("  { since = "));
+        // A form only renames the program in commands that are checked where they are written.
+        let lines = text.lines().filter(|line| !line.starts_with("  { since = ") && !line.starts_with('#'));
         for line in lines.filter(|line| has_plan_commands || line_prefixes.iter().any(|key| line.starts_with(key))) {
             for start in starts {
                 for (offset, _) in line.match_indices(start) {

@@ -631,8 +631,9 @@ impl<'a> FaultScope<'a> {
     ) -> impl Iterator<Item = NodeKey<'a>> + use<'a> {
         let mut outages = self.involved_outages(model);
         outages.retain(|tied| {
-            let has_outlived =
-                tied.node.live.is_not_running() && end.is_some() && model.earliest_start(tied.node, tied.outage) >= end;
+            let is_silent =
+                matches!(tied.node.intervals_of(tied.outage), [only] if only.state == OperationalState::Down);
+            let has_outlived = is_silent && end.is_some() && model.earliest_start(tied.node, tied.outage) >= end;
             tied.outage.end.is_none() && tied.outage.has_failure && !has_outlived
         });
         outages.into_iter().map(|tied| (tied.node.cluster, tied.node.name))

@@ -63,6 +63,7 @@ struct TlsRequests<'a> {
     datadir: &'a Path,
     /// The configured paths of the certificate files and CA files.
     certificates: BTreeSet<String>,
+    /// The paths of the files that are not read: the keys, and the certificate for SQL clients.
     keys: BTreeSet<String>,
     arbitrator: Option<ArbitratorTls>,
 }
@@ -75,6 +76,9 @@ impl<'a> TlsRequests<'a> {
             certificates.extend(settings.ca_file.into_iter().chain([settings.certificate]).map(|file| file.path));
             keys.extend(settings.key.map(|file| file.path));
         }
+        keys.extend(
+            ["ssl_cert", "ssl_key"].into_iter().filter_map(|option| node.server.value(option)).map(str::to_owned),
+        );
         let arbitrator = parse_arbitrator(arbitrator);
         let options = ProviderOptionSet::parse(arbitrator.as_ref().map_or("", |own| &own.options));
         let path_of = |key| options.get(key).filter(|path| path.starts_with('/')).map(str::to_owned);

@@ -15,7 +15,7 @@ impl FirstScreen<'_> {
         }
         // The log of an operator or of a job has a fault, but no node of its own.
         if document.now.is_empty() && document.headline_diagnosis().is_some_and(|first| first.source == Source::Log) {
-            return self.layout.add_text("STATUS", Fact, "Unknown: the input has no log of a server.");
+            self.layout.add_text("STATUS", Fact, "Unknown: the input has no log of a server.");
         }
 
         // After a clean shutdown of all nodes, the sentence would only repeat the rows below.
