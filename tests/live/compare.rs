@@ -169,7 +169,8 @@ fn check_no_false_alarm(cluster: &TestCluster, runs: usize) {
     for statement in statements {
         let query = statement.strip_prefix("SET STATEMENT ").and_then(|rest| rest.split_once(" FOR "));
         let query = query.map_or(statement, |(_, query)| query);
-        let allowed = ["SELECT ", "SHOW ", "SET NAMES ", "SET SESSION ", "SET GLOBAL general_log"];
+        let allowed =
+            ["SELECT ", "SHOW ", "SET NAMES ", "SET SESSION ", "SET @verify = 1 /*M!", "SET GLOBAL general_log"];
         assert!(allowed.iter().any(|start| query.starts_with(start)), "{statement}");
         assert!(!query.contains("FOR UPDATE") && !query.contains("LOCK IN"), "{statement}");
     }

@@ -196,9 +196,11 @@ fn every_row_of_the_losing_side_is_inserted_or_listed() {
         for ((table, key), values) in &losing {
             let is_merged = after.get(&(*table, key.clone())) == Some(values);
             let is_conflict = section(&file, table, true).contains(&format!("\n-- {key}: "));
+            // The name of the database has a backslash, so the label of the row is written in hexadecimal.
+            let label_end = String::from_iter(format!(" {key}").bytes().map(|byte| format!("{byte:02X}"))) + "'";
             let is_commented = section(&file, table, false)
                 .lines()
-                .any(|line| line.starts_with("-- INSERT") && line.contains(&format!(" {key}'")));
+                .any(|line| line.starts_with("-- INSERT") && line.contains(&label_end));
             let follows_trigger = ["audited", "detail"].contains(table);
             assert_eq!(
                 [is_merged, is_conflict, is_commented && follows_trigger].iter().filter(|holds| **holds).count(),

@@ -58,7 +58,8 @@ impl MysqlServer {
         let (data, socket) = (path("data"), path("mysql.sock"));
         let (data, socket) = (data.display(), socket.display());
         let options = format!(
-            "[mysqld]\nuser=root\ndatadir={data}\nsocket={socket}\nskip_networking\nmysqlx=0\n[client]\nsocket={socket}\n"
+            "[mysqld]\nuser=root\ndatadir={data}\nsocket={socket}\nskip_networking\nmysqlx=0\n\
+             performance_schema_consumer_events_statements_history_long=ON\n[client]\nsocket={socket}\n"
         );
         fs::write(path("my.cnf"), options).expect("written");
 
@@ -94,10 +95,13 @@ impl MysqlServer {
         String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
     }
 
-    /// Returns the names of the errors that the server has raised since the last call.
+    /// Returns the statements that have failed since the last call, apart from `select $$`, which the client sends to test
+    /// the server's syntax.
     fn take_errors(&self) -> String {
-        const TABLE: &str = "performance_schema.events_errors_summary_global_by_error";
-        self.output(&format!("mysql -Ne 'SELECT ERROR_NAME FROM {TABLE} WHERE SUM_ERROR_RAISED > 0; TRUNCATE {TABLE}'"))
+        const TABLE: &str = "performance_schema.events_statements_history_long";
+        let query =
+            format!(r#"SELECT SQL_TEXT, MESSAGE_TEXT FROM {TABLE} WHERE ERRORS > 0 AND SQL_TEXT NOT LIKE "select __""#);
+        self.output(&format!("mysql -Ne '{query}; TRUNCATE {TABLE}'"))
     }
 }
 
@@ -163,7 +167,8 @@ fn printed_statements_run_on_mysql() {
 #[ignore = "needs root, and installs MySQL"]
 fn queries_of_collect_stall_and_compare_run_on_mysql() {
     let server = MysqlServer::start();
-    server.take_errors();
+    server.shell("mysql -e 'SELECT absent'");
+    assert!(server.take_errors().contains("SELECT absent"), "a failed statement is recorded");
 
     // The stand-in for ssh runs the shell of the collection on this host.
     let ssh = server.directory.path().join("bin/ssh");
@@ -189,6 +194,5 @@ fn queries_of_collect_stall_and_compare_run_on_mysql() {
     let snapshot =
         server.output("$PROGRAM stall --alone --interval 1s --save stall $PWD/mysql.sock > /dev/null; cat stall/*");
     assert!(snapshot.contains("INNODB_TRX") && !snapshot.contains("ERROR "), "{snapshot}");
-    let errors = server.take_errors();
-    assert!(errors.lines().all(|name| name.contains("DEPRECATED")), "{errors}");
+    assert_eq!(server.take_errors(), "");
 }
