@@ -167,7 +167,10 @@ fn assert_read_only_queries(log: &Path) {
     });
     // Guards against a vacuous pass: a real run sends more statements than this.
     assert!(entries.len() > 15, "{entries:?}");
-    for [_, _, statement] in entries.iter().filter(|[_, kind, _]| kind == "Query") {
+    let mut statements = entries.iter().filter(|[_, kind, _]| kind == "Query").map(|[_, _, statement]| statement);
+    let time_limit = "SET @verify = 1 /*M!100101 , SESSION max_statement_time = 4 */ /*!50708 , SESSION max_execution_time = 4000 */";
+    assert_eq!(statements.next().map(String::as_str), Some(time_limit));
+    for statement in statements {
         let rest = statement.strip_prefix("SET STATEMENT max_statement_time=4, wsrep_sync_wait=0 FOR ");
         assert!(rest.is_some_and(|rest| rest.starts_with("SHOW ") || rest.starts_with("SELECT ")), "{statement}");
     }

@@ -56,7 +56,9 @@ fn first_screen_shows_cause_and_next_step() {
         const parts = ['.verdict', '.redaction', 'h1', '.field-cause', '.field-status', '.facts', '.command', '.command button'];
         const missing = parts.filter((part) => {
             const box = document.querySelector('.first ' + part)?.getBoundingClientRect();
-            return !box || !box.width || box.top < 0 || box.bottom > innerHeight || box.right > WIDTH;
+            // A command is never cut, so on a phone a long one only begins on the first screen.
+            const bottom = part == '.command' && WIDTH < 500 ? Math.min(box?.bottom, box?.top + 60) : box?.bottom;
+            return !box || !box.width || box.top < 0 || bottom > innerHeight || box.right > WIDTH;
         });
         return { missing, sideways: document.body.scrollWidth > WIDTH };
     ";
