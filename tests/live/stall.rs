@@ -170,9 +170,9 @@ fn assert_read_only_queries(log: &Path) {
     let mut statements = entries.iter().filter(|[_, kind, _]| kind == "Query").map(|[_, _, statement]| statement);
     let time_limit = "SET @verify = 1 /*M!100101 , SESSION max_statement_time = 4 */ /*!50708 , SESSION max_execution_time = 4000 */";
     assert_eq!(statements.next().map(String::as_str), Some(time_limit));
+    assert_eq!(statements.next().map(String::as_str), Some("SET SESSION wsrep_sync_wait=0"));
     for statement in statements {
-        let rest = statement.strip_prefix("SET STATEMENT max_statement_time=4, wsrep_sync_wait=0 FOR ");
-        assert!(rest.is_some_and(|rest| rest.starts_with("SHOW ") || rest.starts_with("SELECT ")), "{statement}");
+        assert!(statement.starts_with("SHOW ") || statement.starts_with("SELECT "), "{statement}");
     }
 }
 

@@ -261,7 +261,7 @@ fn operator_agent_json_is_decoded() {
     assert_detected_and_decoded(
         LogFormat::OperatorJson,
         raw,
-        "error getting SQL client: Error 1045: Access denied for user 'root'@'localhost'\nready\nready\n",
+        "error getting SQL client: Error 1045: Access denied for user 'root'@'localhost' logger=handler.probe.liveness\nready\nready\n",
     );
     let (out, _) = decode_all(raw.as_bytes(), LogFormat::OperatorJson);
     let times: Vec<String> = out.origins.iter().filter_map(|line| Some(line.envelope_time?.to_string())).collect();
