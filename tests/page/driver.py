@@ -6,6 +6,7 @@ import shutil
 from contextlib import contextmanager
 from pathlib import Path
 
+from marionette_driver.marionette import Marionette
 from playwright.sync_api import expect, sync_playwright
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -28,10 +29,15 @@ def chromium():
 
 @contextmanager
 def firefox():
-    """Starts the system's Firefox, which Playwright drives through WebDriver BiDi."""
+    """Starts the system's Firefox with Mozilla's own driver. Playwright sends commands that the ESR does not have."""
     executables = filter(None, map(shutil.which, ["firefox-esr", "firefox"]))
-    with sync_playwright() as playwright:
-        yield playwright.firefox.launch(channel="moz-firefox", executable_path=next(executables, None))
+    browser = Marionette(bin=next(executables), port=0, headless=True, gecko_log=os.devnull)
+    try:
+        browser.start_session({"strictFileInteractability": False})
+        browser.timeout.implicit = TIMEOUT_MS / 1000
+        yield browser
+    finally:
+        browser.quit(in_app=False)
 
 
 class Tab:

@@ -1,4 +1,4 @@
-"""Tests the page in Chromium and Firefox against the CLI. Each test also fails on any network request or script error."""
+"""Tests the page in Chromium and Firefox. In Chromium, a test also fails on any network request or script error."""
 
 import functools
 import gzip
@@ -20,8 +20,6 @@ from driver import DESKTOP, PAGE, PHONE, PROGRAM, ROOT, SAMPLES, THREE_LOGS, Tab
 
 DECISIVE_TEXT = "unable to get local issuer certificate"
 UNSAFE = "[ERROR] WSREP: It may not be safe to bootstrap the cluster from this node."
-# Firefox ESR lacks the command with which Playwright sets media features.
-NO_EMULATION = dict.fromkeys(["color_scheme", "contrast", "forced_colors", "reduced_motion"], "null")
 NODE1 = THREE_LOGS[0].read_bytes()
 
 
@@ -406,12 +404,13 @@ class Page(unittest.TestCase):
 
 class Firefox(unittest.TestCase):
     def test_logs_give_a_report_whose_evidence_opens_the_viewer(self):
-        tab = Tab(self.enterContext(firefox()), **NO_EMULATION)
-        tab("#files").set_input_files(THREE_LOGS)
-        expect(tab("#diagnosis-1 .field-rule")).to_contain_text("tls-peer-certificate-untrusted")
-        tab("#report .proof mark").first.click()
-        expect(tab.selected().locator("mark")).to_contain_text(DECISIVE_TEXT)
-        self.assertEqual(tab.errors, [])
+        browser = self.enterContext(firefox())
+        find = functools.partial(browser.find_element, "css selector")
+        browser.navigate(PAGE.as_uri())
+        find("#files").send_keys("\n".join(map(str, THREE_LOGS)))
+        self.assertIn("tls-peer-certificate-untrusted", find("#diagnosis-1 .field-rule").get_property("textContent"))
+        find("#report .proof mark").click()
+        self.assertIn(DECISIVE_TEXT, find("#viewer[open]:not(:has([aria-busy=true])) [aria-selected=true] mark").text)
 
 
 unittest.main(verbosity=2)
