@@ -31,7 +31,9 @@ def chromium():
 def firefox():
     """Starts the system's Firefox with Mozilla's own driver. Playwright sends commands that the ESR does not have."""
     executables = filter(None, map(shutil.which, ["firefox-esr", "firefox"]))
-    browser = Marionette(bin=next(executables), port=0, headless=True, gecko_log=os.devnull)
+    # The driver deletes its log file before it starts, so that must not be os.devnull.
+    log = ROOT / "target/firefox.log"
+    browser = Marionette(bin=next(executables), port=0, headless=True, gecko_log=str(log))
     try:
         browser.start_session({"strictFileInteractability": False})
         browser.timeout.implicit = TIMEOUT_MS / 1000
