@@ -14,6 +14,7 @@ use clap::Args;
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_diagnosis::check::compare::{Collection, CompareOptions, Comparison, Disclosure};
 use galera_rca_document::Document;
+use galera_rca_host::probe::client::is_access_denied;
 use galera_rca_host::probe::live::{CatalogText, ClusterReader, ServerAddress};
 use galera_rca_input::{DiscoveredInputs, FoundFiles, is_archive, open};
 use galera_rca_log::decode::first_timestamp_millis;
@@ -199,7 +200,12 @@ fn compare_servers(
     let mut reader = options.connect(addresses, &is_interrupted, &on_progress)?;
     let parse = |texts: &[CatalogText]| texts.iter().map(|saved| Catalog::parse(&saved.name, &saved.text)).collect();
     let texts = reader.read_catalogs();
-    let mut comparison = Comparison::new(parse(&texts), choices);
+    let catalogs: Vec<Catalog> = parse(&texts);
+    let is_refused = catalogs.iter().any(|catalog| catalog.failure.as_deref().is_some_and(is_access_denied));
+    if is_refused && !options.ssh.is_used() && !options.platform.is_used() {
+        terminal::print_message("a server refused the login; to log in on each node itself, add --ssh HOST for each");
+    }
+    let mut comparison = Comparison::new(catalogs, choices);
     check_kept_node(options, &comparison)?;
     if let Some(Err(error)) = options.save.as_ref().map(|directory| save_catalogs(directory, &texts)) {
         terminal::print_message(&format!("{error:#}"));

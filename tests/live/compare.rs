@@ -285,6 +285,8 @@ fn check_remaining_faults(cluster: &mut TestCluster) {
 #[ignore = "needs root and MariaDB"]
 fn differences_are_found_and_repaired_without_false_alarms() {
     let mut cluster = start_cluster(&ServerRelease::Installed);
+    let refused = compare(&cluster, &["--user=nobody"]);
+    assert!(refused.code == 2 && refused.stderr.contains("add --ssh HOST"), "{}", refused.stderr);
     check_lagging_node(&cluster);
     check_no_false_alarm(&cluster, 2);
     check_repairable_faults(&mut cluster);

@@ -242,10 +242,20 @@ pub struct ClusterOutage {
     pub uncertain_seconds: Option<i64>,
     /// When the first node served clients again. Null if the outage lasts to the end of the logs.
     pub to: Option<ReportTimestamp>,
+    /// True if only the log of a peer shows that return, so that the node may have been back before `to`. Absent otherwise.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_end_earlier: bool,
     /// The duration in seconds, up to `to` or to the end of the logs.
     pub seconds: i64,
     /// False if the outage is open, and a node without current evidence may have been bootstrapped since.
     pub is_certain: bool,
+}
+
+impl ClusterOutage {
+    /// Returns by how many seconds the outage may be shorter than `seconds`, unless its start and its end are known.
+    pub fn possible_excess(&self) -> Option<i64> {
+        self.may_end_earlier.then_some(self.seconds).or(self.uncertain_seconds)
+    }
 }
 
 /// Identifies the program that produced the document.

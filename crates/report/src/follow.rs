@@ -49,6 +49,7 @@ pub fn write(
         FollowEvent::Opened(event) => page.write_incident(event, label_of(&event.status), &event.details.impact),
         FollowEvent::Updated(event) => page.write_update(event),
         FollowEvent::Resolved(event) => page.write_resolution(event, green),
+        FollowEvent::Event(notice) if notice.repetition == Repetition::All => Ok(()),
         FollowEvent::Event(notice) => {
             page.write_event_line(notice.at, plain, &format!("#{}", notice.incident.unwrap_or_default()), &notice.text)
         }
@@ -93,7 +94,7 @@ impl EventWriter<'_> {
     fn write_update(&mut self, event: &IncidentEvent) -> io::Result<()> {
         let status = &event.status;
         match event.change {
-            _ if event.repetition == Repetition::Returns => Ok(()),
+            _ if event.repetition == Repetition::All => Ok(()),
             Some(Change::Worse) => self.write_incident(event, label_of(status), &event.news),
             Some(Change::NextStep) => {
                 let label = format!("UPDATED  #{}", status.number);

@@ -263,7 +263,7 @@ impl<'a> OutageWording<'a> {
             Some(end) => outage.from.format_relative_to(end),
             None => outage.from.format_date_time(),
         };
-        let duration = format_duration_range(outage.seconds, outage.uncertain_seconds);
+        let duration = format_duration_range(outage.seconds, outage.possible_excess());
         Self { document, outage, count, start, duration }
     }
 

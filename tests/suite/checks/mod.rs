@@ -9,6 +9,7 @@ mod check_tls;
 mod conditions;
 mod products;
 mod readiness;
+mod restart_clients;
 mod trust_table;
 mod upgrade;
 mod verify;

@@ -7,7 +7,7 @@ use std::fs;
 use serde_json::Value;
 
 use super::outages::{ABORT, REFUSED, SHUTDOWN, SHUTDOWN_COMPLETE, START, UNKNOWN_VARIABLE, at, healthy, loss_of_db3};
-use crate::support::incidents::incident;
+use crate::support::incidents::{incident, unpack};
 use crate::support::{Sandbox, analyze, analyze_logs, repo_root};
 
 const NO_PROCESS: &str = "the server was not queried: no server process is running\n";
@@ -242,4 +242,16 @@ fn missing_peer_log_lowers_the_confidence_but_not_the_rank() {
     assert_eq!(rules(&document)[..2], ["first-fault", "second-fault"]);
     assert!(document["diagnoses"][0]["confidence"].as_f64() < document["diagnoses"][1]["confidence"].as_f64());
     assert_eq!(document["incidents"][1]["root"], 1);
+}
+
+#[test]
+fn the_log_of_a_stopped_server_does_not_show_that_its_peers_are_still_unreachable() {
+    let sandbox = unpack(&repo_root().join(incident("three-members-lost-and-recovered")));
+    let log = fs::read_to_string(sandbox.path("case/nyc1.log")).expect("a log");
+    let shutdown = format!("2026-12-26 18:00:00 0 {SHUTDOWN}\n2026-12-26 18:00:02 0 {SHUTDOWN_COMPLETE}\n");
+
+    for (end, state) in [("", "are still unreachable"), (&*shutdown, "had not returned when the log ended")] {
+        let document = analyze_logs(&[("nyc1", log.clone() + end)]);
+        assert!(document["diagnoses"].to_string().contains(&format!("fra1, fra2 and garb {state}")), "{document:#}");
+    }
 }

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_diagnosis::follow::event::{FollowEvent, Impact, Resolution};
+use galera_rca_document::incident::EventKind;
 use galera_rca_session::{JOURNAL, LiveMerger, Session};
 
 use super::follow::synced_member_log;
 use crate::support::analysis::scanner;
 use crate::support::chaos::{Checkpoint, Recording, TrueState};
 use crate::support::replay::{Replay, time_of};
-use crate::support::{assert_snapshot, read_sample_with_shutdown, repo_root};
+use crate::support::{Sandbox, assert_snapshot, read_sample_with_shutdown, repo_root};
 
 const NODES: [&str; 3] = ["node1", "node2", "node3"];
 
@@ -50,6 +51,19 @@ fn a_kill_is_one_block_some_lines_and_one_row() {
     let replay = replay_sample("kill9-one-restart", &NODES);
     assert_eq!((replay.page_count(), resolutions(&replay)), (1, vec![Resolution::Over]), "{}", replay.text());
     assert_snapshot("follow_kill", &replay.text());
+}
+
+#[test]
+fn a_start_with_a_known_outcome_has_an_event_but_no_line() {
+    let replay = replay_sample("kill9-one-restart", &NODES);
+    let mut starts = Vec::new();
+    for (_, event) in &replay.events {
+        match event {
+            FollowEvent::Event(notice) if notice.kind == Some(EventKind::Start) => starts.push(&notice.text),
+            _ => {}
+        }
+    }
+    assert!(matches!(starts[..], [start] if !replay.text().contains(start)), "{starts:?}\n{}", replay.text());
 }
 
 #[test]
@@ -257,6 +271,10 @@ fn an_outage_whose_end_no_followed_log_shows_has_only_an_upper_bound() {
     let mut replay = Replay::of(scanner(), &[("db3", &read_journal("bootstrap-while-stopped", "db3"))]);
     replay.wait(10);
     assert!(replay.text().contains("no node in service for up to 3min 28s"), "{}", replay.text());
+
+    let listed =
+        Sandbox::new().run_with_input(&["incidents"], read_journal("bootstrap-while-stopped", "db3").as_bytes());
+    assert!(listed.text().contains("up to 3min 28s"), "{}", listed.text());
 }
 
 #[test]

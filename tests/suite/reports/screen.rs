@@ -115,8 +115,14 @@ fn cluster_outage_is_shown_with_its_duration() {
         (Some(time("07:53:26")), "The whole cluster was unavailable for 4min 12s (07:49:14 to 07:53:26)."),
         (None, "The whole cluster has been unavailable for at least 4min 12s, since 07:49:14."),
     ] {
-        document.cluster_outage =
-            Some(ClusterOutage { is_certain: true, uncertain_seconds: None, from: time("07:49:14"), to, seconds: 252 });
+        document.cluster_outage = Some(ClusterOutage {
+            is_certain: true,
+            uncertain_seconds: None,
+            may_end_earlier: false,
+            from: time("07:49:14"),
+            to,
+            seconds: 252,
+        });
         let text = render(&document, 120, false);
         assert!(without_whitespace(&text).contains(&without_whitespace(expected)), "{text}");
     }
@@ -126,8 +132,14 @@ fn cluster_outage_is_shown_with_its_duration() {
 fn short_ongoing_outage_has_no_duration_and_a_clean_shutdown_is_not_an_outage() {
     let mut document = port_in_use_document();
     let from = ReportTimestamp::parse("2026-11-24T07:49:14").expect("a time");
-    document.cluster_outage =
-        Some(ClusterOutage { is_certain: true, uncertain_seconds: None, from, to: None, seconds: 59 });
+    document.cluster_outage = Some(ClusterOutage {
+        is_certain: true,
+        uncertain_seconds: None,
+        may_end_earlier: false,
+        from,
+        to: None,
+        seconds: 59,
+    });
     let text = render(&document, 120, false);
     assert!(text.contains("The whole cluster has been unavailable since 07:49:14."), "{text}");
     for node in &mut document.now {

@@ -189,8 +189,8 @@ pub enum Repetition {
     None,
     /// The root cause, and so its check.
     Cause,
-    /// Everything: absent nodes are returning, which the events of the chain tell too.
-    Returns,
+    /// Everything, because other events of the chain tell it: that absent nodes are returning, or that a node has started.
+    All,
 }
 
 /// The content of an event that opens, updates or resolves an incident.
@@ -235,6 +235,15 @@ pub struct IncidentNotice {
     pub kind: Option<EventKind>,
     pub nodes: Vec<NodeId>,
     pub text: String,
+    #[serde(skip)]
+    pub repetition: Repetition,
+}
+
+impl IncidentNotice {
+    /// Returns a line that is no event of a chain.
+    pub(super) fn new(at: ReportTimestamp, incident: Option<u64>, nodes: Vec<NodeId>, text: String) -> Self {
+        Self { schema: SCHEMA, at, incident, kind: None, nodes, text, repetition: Repetition::None }
+    }
 }
 
 /// A failure that was over before it could be opened. It does not page.

@@ -383,8 +383,7 @@ impl<'a> Observer<'a> {
 
     /// Says so if the followed logs cannot show that a bootstrap during an incident was made from the newest data.
     fn describe_unproven_bootstrap(&self, incident: &Incident) -> Option<String> {
-        let node = self.model.unproven_bootstrap(incident.cluster, (instant(incident.from), None));
-        let node = node.filter(|node| incident.nodes.contains(node))?;
+        let node = self.model.unproven_bootstrap(incident.cluster, &incident.nodes, (instant(incident.from), None))?;
 
         let collect = self.document.plan.as_ref().and_then(|plan| collect_command(&plan.steps)).unwrap_or_else(|| {
             let names = Vec::from_iter(self.model.data_nodes_of(incident.cluster).map(|node| node_argument(node.name)));
@@ -628,12 +627,6 @@ impl<'a> Observer<'a> {
         };
 
         let outages = incident.map_or(&[][..], |incident| &incident.cluster_outages);
-        // A peer without a log may have been back at once.
-        let uncertain_seconds = |outage: &ClusterOutage| {
-            let known = self.model.cluster_outages(incident?.cluster);
-            let own = known.iter().find(|known| known.earliest_start == Some(outage.from.instant()));
-            own.filter(|own| own.may_end_earlier).map(|_| outage.seconds).or(outage.uncertain_seconds)
-        };
         IncidentDetails {
             impact: self.describe_impact(incident, status),
             evidence: root.iter().flat_map(|root| &root.evidence).take(MAX_EVIDENCE_LINES).cloned().collect(),
@@ -646,7 +639,10 @@ impl<'a> Observer<'a> {
             is_end_unlogged: level == Level::Failure && lead.is_some_and(|lead| self.ends_silently(lead)),
             seconds: incident.and_then(|incident| incident.seconds),
             uncertain_seconds: incident.and_then(|incident| incident.uncertain_seconds),
-            uncertain_down_seconds: outages.iter().filter_map(uncertain_seconds).reduce(i64::saturating_add),
+            uncertain_down_seconds: outages
+                .iter()
+                .filter_map(ClusterOutage::possible_excess)
+                .reduce(i64::saturating_add),
             down_seconds: outages.iter().map(|outage| outage.seconds).reduce(i64::saturating_add),
             split_brain: incident.is_some_and(|incident| incident.split_brain),
             data: incident.map(Incident::data_answer),

@@ -200,7 +200,7 @@ impl IncidentTracker {
             let incident = self.open_incidents().into_iter().find(|open| open.nodes_out.contains(id));
             let (at, incident, text) = (event_time(input.now), incident.map(|open| open.number), wait.describe(id));
             let nodes = vec![id.clone()];
-            events.push(FollowEvent::Waiting(IncidentNotice { schema: SCHEMA, at, incident, kind: None, nodes, text }));
+            events.push(FollowEvent::Waiting(IncidentNotice::new(at, incident, nodes, text)));
         }
         events
     }
@@ -374,14 +374,7 @@ impl Tracked {
             Level::Planned if is_new_operation && !observed.operation.is_empty() => {
                 self.announced = Some(observed.status.nodes_out.clone());
                 let (nodes, text) = (observed.status.nodes_out.clone(), observed.operation.clone());
-                events.push(FollowEvent::Planned(IncidentNotice {
-                    schema: SCHEMA,
-                    at,
-                    incident: None,
-                    kind: None,
-                    nodes,
-                    text,
-                }));
+                events.push(FollowEvent::Planned(IncidentNotice::new(at, None, nodes, text)));
             }
             Level::Over if is_news && observed.worst_level == Level::Failure => {
                 let IncidentStatus { from, title, rule, node, .. } = observed.status.clone();

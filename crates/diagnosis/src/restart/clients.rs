@@ -47,6 +47,8 @@ pub enum LimitCause {
     Connections,
     /// It lacks this account of the node, or has other options or privileges for it.
     Account(String),
+    /// The accounts of this node, which is the member or the one to restart, could not be read.
+    UnreadAccounts(NodeId),
 }
 
 /// Returns the strictest limit that the settings of a running member put on its clients.
@@ -73,11 +75,24 @@ fn connection_limit(member: Subject<'_>) -> Option<Limit> {
 
 /// Returns a limit if a remote account of the node is not the same on `member`.
 fn account_limit(subject: Subject<'_>, member: Subject<'_>) -> Option<Limit> {
-    let theirs = BTreeSet::from_iter(member.catalog()?.of_kind("account").map(content_of));
-    let mut own = subject.catalog()?.of_kind("account").filter(|fact| fact.name != "localhost");
-    let differing = own.find(|fact| !theirs.is_empty() && !theirs.contains(&content_of(fact)))?;
+    let theirs = BTreeSet::from_iter(accounts_of(member)?.map(content_of));
+    let differing =
+        accounts_of(subject)?.find(|fact| fact.name != "localhost" && !theirs.contains(&content_of(fact)))?;
     let cause = LimitCause::Account(format!("{}@{}", differing.schema, differing.name));
     Some(Limit { node: member.node.id(), service: Service::NoClients, cause })
+}
+
+/// Returns a limit unless the accounts of both the node and `member` were read.
+fn unread_accounts(subject: Subject<'_>, member: Subject<'_>) -> Option<Limit> {
+    let unread = [subject, member].into_iter().find(|side| accounts_of(*side).is_none())?;
+    let cause = LimitCause::UnreadAccounts(unread.node.id());
+    Some(Limit { node: member.node.id(), service: Service::NoClients, cause })
+}
+
+/// Returns the facts about the accounts of a node, if all were read.
+fn accounts_of(node: Subject<'_>) -> Option<impl Iterator<Item = &Fact>> {
+    let catalog = node.catalog().filter(|catalog| catalog.check_section("accounts").is_ok())?;
+    Some(catalog.of_kind("account"))
 }
 
 fn content_of(fact: &Fact) -> [&str; 4] {
@@ -91,19 +106,25 @@ pub(super) fn judge(subject: Subject<'_>, members: &[Subject<'_>]) -> Result<Cov
 
     let (mut successors, mut limits) = (Vec::new(), Vec::new());
     for member in members.iter().filter(|member| member.is_seen_serving()) {
-        let strict = connection_limit(*member).or_else(|| account_limit(subject, *member));
-        match strict.or_else(|| limit_of(*member)).filter(|limit| limit.service < needed) {
+        let was_asked = member.setting("read_only").is_some() && is_seen_synced(*member);
+        let found = [
+            connection_limit(*member),
+            account_limit(subject, *member),
+            limit_of(*member),
+            unread_accounts(subject, *member).filter(|_| was_asked),
+        ];
+        match found.into_iter().flatten().find(|limit| limit.service < needed) {
             Some(limit) => limits.push(limit),
-            None if member.setting("read_only").is_some() && is_seen_synced(*member) => {
-                successors.push(member.node.id())
-            }
+            None if was_asked => successors.push(member.node.id()),
             None => {}
         }
     }
+    let is_proven = |limit: &Limit| !matches!(limit.cause, LimitCause::UnreadAccounts(_));
+    let are_all_limited = limits.len() == members.len() && limits.iter().all(is_proven);
 
     match () {
         () if limits.is_empty() && successors.is_empty() => Ok(Coverage::Quorum(own)),
-        () if successors.is_empty() && limits.len() == members.len() => Err(Refusal::NoMemberForClients(limits).into()),
+        () if successors.is_empty() && are_all_limited => Err(Refusal::NoMemberForClients(limits).into()),
         () if successors.is_empty() => Err(Doubt::NoMemberForClients(limits).into()),
         () if needed == Service::NoClients => Ok(Coverage::Node),
         () => Ok(Coverage::Clients(successors)),

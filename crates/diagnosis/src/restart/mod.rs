@@ -130,7 +130,7 @@ pub enum Doubt {
     ViewNotLogged,
     /// The log of a running node lacks the present view, so it does not show the states of the other members.
     MembersNotAsked,
-    /// The members that were asked give clients less than the node does.
+    /// The members that were asked give clients less than the node does, or could not be compared with it.
     NoMemberForClients(Vec<Limit>),
     /// The log of a stopped node does not reach back to its last membership, or lacks lines since.
     MembershipNotLogged,

@@ -64,12 +64,15 @@ fn describe_limit(Limit { node, cause, .. }: &Limit) -> String {
         LimitCause::Variable(name, value) => format!("{node} has {name}={value}"),
         LimitCause::Firewall => format!("the firewall of {node} blocks its client port"),
         LimitCause::Account(account) => format!("the account {account} differs on {node}"),
+        LimitCause::UnreadAccounts(unread) => format!("the accounts of {unread} could not be read"),
         LimitCause::Connections => format!("{node} has reached max_connections"),
     }
 }
 
 fn describe_limits(limits: &[Limit]) -> String {
-    Vec::from_iter(limits.iter().map(describe_limit)).join(", and ")
+    let mut clauses = Vec::from_iter(limits.iter().map(describe_limit));
+    clauses.dedup();
+    clauses.join(", and ")
 }
 
 fn describe_refusal(refusal: &Refusal, node: &NodeId) -> String {
@@ -137,10 +140,9 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
         Doubt::NoSuchNode => format!("The evidence shows no Galera server called {node}."),
         Doubt::StateNotObserved(Some(reason)) => format!("The present state of {node} was not collected: {reason}"),
         Doubt::StateNotObserved(None) => format!("The present state of {node} was not collected."),
-        Doubt::NoMemberForClients(limits) => format!(
-            "No member that was asked can take the clients of {node}: {}. {USE_ARCHIVE}.",
-            describe_limits(limits)
-        ),
+        Doubt::NoMemberForClients(limits) => {
+            format!("No member is known to be able to take the clients of {node}: {}.", describe_limits(limits))
+        }
         Doubt::UnprovenResource(name) => format!("Nothing shows that {node} has what its start needs: {name}."),
         Doubt::ViewNotLogged | Doubt::MembersNotAsked => {
             format!("The log of {node} lacks its last view, and so the states of the other members. {USE_ARCHIVE}.")

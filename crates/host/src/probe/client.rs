@@ -136,7 +136,7 @@ pub(super) fn statement_timeout_option(timeout: Duration) -> String {
 }
 
 /// Returns whether the client's output shows a refused login or a missing privilege.
-pub(super) fn is_access_denied(output: &str) -> bool {
+pub fn is_access_denied(output: &str) -> bool {
     ACCESS_DENIED_ERRORS.iter().any(|error| output.contains(error))
 }
 

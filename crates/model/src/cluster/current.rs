@@ -20,11 +20,12 @@ impl<'a> ClusterModel<'a> {
         (record.process + 1 == log.process_count()).then_some(view)
     }
 
-    /// Returns the node of the latest bootstrap in a period, if it may have passed over the data of a member without a log.
-    /// A period without an end lasts until now.
+    /// Returns the node of the latest bootstrap in a period, if it is one of `nodes` and may have passed over the data of a
+    /// member without a log. A period without an end lasts until now.
     pub fn unproven_bootstrap(
         &self,
         cluster: ClusterId,
+        nodes: &[NodeId],
         (from, to): (Option<NaiveDateTime>, Option<NaiveDateTime>),
     ) -> Option<NodeId> {
         // That spares the analysis of complete logs the search.
@@ -33,7 +34,7 @@ impl<'a> ClusterModel<'a> {
         let point = history.formations.iter().rfind(|point| to.is_none() || point.line.at <= to)?;
         let is_chosen = matches!(point.formation, Formation::Bootstrap | Formation::Forced);
         (is_chosen && point.line.at >= from && self.may_have_passed_over_unseen_data(point))
-            .then(|| self.node(cluster, &point.node).map(NodeHistory::id))?
+            .then(|| self.node(cluster, &point.node).map(NodeHistory::id).filter(|node| nodes.contains(node)))?
     }
 
     /// Returns whether the last primary view before a bootstrap had a data node without a log. That node may have gone on.

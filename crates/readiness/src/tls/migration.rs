@@ -25,6 +25,9 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
     let names = |members: &[&Member<'_>]| Vec::from_iter(members.iter().map(|member| member.name)).join(", ");
     let values = match plain[..] {
         [] => format!("TLS on {}", names(&encrypting)),
+        _ if plain.iter().any(|member| member.configured > Some(Encryption::Off)) => {
+            format!("TLS configured on {}; plaintext in use on {}", names(&encrypting), names(&plain))
+        }
         _ => format!("TLS on {}; plaintext on {}", names(&encrypting), names(&plain)),
     };
     let finding = |check_id, member: &Member<'_>| {

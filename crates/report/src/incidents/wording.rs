@@ -105,7 +105,7 @@ pub(crate) fn duration(incident: &Incident) -> String {
 
 /// Formats the total duration of several periods.
 fn total(periods: &[ClusterOutage]) -> String {
-    let uncertain = periods.iter().filter_map(|period| period.uncertain_seconds).reduce(i64::saturating_add);
+    let uncertain = periods.iter().filter_map(ClusterOutage::possible_excess).reduce(i64::saturating_add);
     format_duration_range(periods.iter().map(|period| period.seconds).sum(), uncertain)
 }
 
@@ -243,7 +243,7 @@ fn describe_cluster_impact(incident: &Incident) -> Option<String> {
             Some(_) if outage.uncertain_seconds.is_some() => {
                 format!("No node served clients for {}, starting after {from}.", total(&[*outage]))
             }
-            Some(_) => format!("No node served clients for {}, starting at {from}.", seconds(outage.seconds)),
+            Some(_) => format!("No node served clients for {}, starting at {from}.", total(&[*outage])),
             None => format!("No node served clients from {from} until the logs ended."),
         });
     }

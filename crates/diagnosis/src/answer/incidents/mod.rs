@@ -140,13 +140,6 @@ impl ListedIncident<'_> {
         self.outages.iter().any(|(_, outage)| outage.start.at == start)
     }
 
-    /// Returns the node that was bootstrapped during this incident, if members without a log may have had newer data.
-    fn unproven_bootstrap(&self, model: &ClusterModel<'_>) -> Option<NodeId> {
-        let period = (self.from, self.to.filter(|_| !self.is_open));
-        let node = model.unproven_bootstrap(self.cluster, period)?;
-        self.outages.iter().any(|(own, _)| own.id() == node).then_some(node)
-    }
-
     fn title_without_cause(&self, model: &ClusterModel<'_>, nodes: &[NodeId]) -> String {
         let names = format_name_list(nodes);
         let mut standalone = BTreeSet::new();
@@ -155,12 +148,13 @@ impl ListedIncident<'_> {
                 node.intervals_of(outage).iter().any(|interval| interval.state == OperationalState::Standalone);
             standalone.extend(has_run.then(|| node.id()));
         }
+        let period = (self.from, self.to.filter(|_| !self.is_open));
         match self.kind() {
             IncidentKind::Planned if !standalone.is_empty() => {
                 format!("{} ran without Galera", format_name_list(&Vec::from_iter(standalone)))
             }
             // The others may never have stopped, so they are not part of a planned restart.
-            IncidentKind::Planned if let Some(node) = self.unproven_bootstrap(model) => {
+            IncidentKind::Planned if let Some(node) = model.unproven_bootstrap(self.cluster, nodes, period) => {
                 let others = model.data_nodes_of(self.cluster).map(NodeHistory::id).filter(|other| *other != node);
                 format!("The cluster was bootstrapped without {}", format_name_list(&Vec::from_iter(others)))
             }
@@ -199,6 +193,7 @@ pub(crate) fn cluster_outages(model: &ClusterModel<'_>, cluster: ClusterId) -> V
                 from: from.into(),
                 uncertain_seconds,
                 to: to.map(Into::into),
+                may_end_earlier: outage.may_end_earlier,
                 seconds,
                 is_certain,
             });
@@ -234,7 +229,14 @@ fn blocked_commits(
             to.or_else(|| model.end_of_open_period(incident.cluster, from)).map_or(0, |end| (end - from).num_seconds());
         if to.is_none() || seconds > CLOCK_SKEW.num_seconds() {
             let (from, to) = (from.into(), to.map(Into::into));
-            periods.push(ClusterOutage { from, uncertain_seconds: None, to, seconds, is_certain: true });
+            periods.push(ClusterOutage {
+                from,
+                uncertain_seconds: None,
+                to,
+                may_end_earlier: false,
+                seconds,
+                is_certain: true,
+            });
         }
     }
     periods

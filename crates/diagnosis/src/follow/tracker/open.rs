@@ -25,7 +25,7 @@ const MAX_REMEMBERED: usize = 200;
 /// A chain gives the events of several nodes within this time the time of the first.
 const MAX_EVENT_SHIFT: TimeDelta = TimeDelta::seconds(5);
 
-/// A start gets a line of its own only if its outcome is not known within this time.
+/// A start waits this long for its outcome, which makes a line of text for the start needless.
 const START_OUTCOME_WAIT: TimeDelta = TimeDelta::seconds(6);
 
 /// The shortest time between two lines that count the failed starts of a node.
@@ -147,9 +147,9 @@ impl OpenIncident {
         for (index, event) in observed.events.iter().enumerate() {
             let is_start = event.kind == EventKind::Start;
             if is_start && has_outcome(event, &observed.events[index + 1..]) {
-                self.record_event(event);
+                events.extend(self.report_event(event, Repetition::All, input.now));
             } else if !is_start || instant(event.at).is_none_or(|at| input.has_lasted(at, START_OUTCOME_WAIT)) {
-                events.extend(self.report_event(event, input.now));
+                events.extend(self.report_event(event, Repetition::None, input.now));
             }
         }
 
@@ -178,7 +178,7 @@ impl OpenIncident {
             let mut event = self.event("updated", Some(observed), news, input.now);
             event.change = Some(change);
             event.repetition = match change {
-                Change::Effect if is_routine => Repetition::Returns,
+                Change::Effect if is_routine => Repetition::All,
                 Change::Worse if is_root_known => Repetition::Cause,
                 _ => Repetition::None,
             };
@@ -228,8 +228,7 @@ impl OpenIncident {
 
     /// Returns a line about this incident that is no event of its chain.
     fn notice(&self, nodes: Vec<NodeId>, text: String, now: NaiveDateTime) -> FollowEvent {
-        let (at, incident) = (event_time(now), Some(self.status.number));
-        FollowEvent::Event(IncidentNotice { schema: SCHEMA, at, incident, kind: None, nodes, text })
+        FollowEvent::Event(IncidentNotice::new(event_time(now), Some(self.status.number), nodes, text))
     }
 
     /// Describes restored service, or a change since `earlier` that is not for the worse.
@@ -345,7 +344,7 @@ impl OpenIncident {
     }
 
     /// Returns the line for an event of the chain, unless it has been reported or says nothing new.
-    fn report_event(&mut self, event: &KeyEvent, now: NaiveDateTime) -> Option<FollowEvent> {
+    fn report_event(&mut self, event: &KeyEvent, repetition: Repetition, now: NaiveDateTime) -> Option<FollowEvent> {
         // The chain counts the attempts of a restart loop under the first one, so their starts are left out too.
         let has_failed =
             |node: &NodeId| self.events.iter().any(|(id, kind, _)| id == node && *kind == EventKind::FailedStart);
@@ -355,15 +354,8 @@ impl OpenIncident {
             return None;
         }
         let at = event_time(instant(event.until.filter(|_| event.count == 1).or(event.at)).unwrap_or(now));
-        let (incident, nodes) = (Some(self.status.number), event.nodes.clone());
-        Some(FollowEvent::Event(IncidentNotice {
-            schema: SCHEMA,
-            at,
-            incident,
-            kind: Some(event.kind),
-            nodes,
-            text: event.description.clone(),
-        }))
+        let notice = IncidentNotice::new(at, Some(self.status.number), event.nodes.clone(), event.description.clone());
+        Some(FollowEvent::Event(IncidentNotice { kind: Some(event.kind), repetition, ..notice }))
     }
 
     /// Records an event, and returns whether it is new for one of its nodes. Later lines can move an event by a few
