@@ -22,8 +22,7 @@ const ARCHIVES: [&str; 2] = ["evidence.tar.gz", "evidence.tar.xz"];
 /// The environment variable that selects the inputs of the slow tests:
 ///
 /// - If it is not set, they take a fixed sample.
-/// - With `ci`, they take all inputs, except that the variations take a tenth of the incidents.
-/// - With `all`, the variations take every incident too.
+/// - With `all`, they take every input.
 /// - Any other value has the names of incidents, separated by commas.
 const SELECTION_VARIABLE: &str = "GALERA_RCA_INCIDENTS";
 
@@ -136,7 +135,7 @@ fn name_of(directory: &str) -> &str {
 
 /// Returns whether [`SELECTION_VARIABLE`] names single incidents, so that no total over all of them can be checked.
 pub(crate) fn are_incidents_named() -> bool {
-    env::var(SELECTION_VARIABLE).is_ok_and(|selection| selection != "ci" && selection != "all")
+    env::var(SELECTION_VARIABLE).is_ok_and(|selection| selection != "all")
 }
 
 /// Returns all incidents, or those that [`SELECTION_VARIABLE`] names. Panics if one of those does not exist.
@@ -173,24 +172,17 @@ pub(crate) fn sampled_count(count: u32) -> u32 {
     if are_inputs_sampled() { count / SAMPLING_INTERVAL } else { count }
 }
 
-/// Scales the number of seeds of a slow property test: all of `count` at night, a quarter in CI, and otherwise a tenth.
-pub(crate) fn seed_count(count: u32) -> u32 {
-    if are_all_incidents_selected() || are_inputs_sampled() { sampled_count(count) } else { count / 4 }
-}
-
 /// Returns whether an input is in a fixed sample of about one in `interval`. Its name decides, so that a new input does
 /// not displace another.
 fn is_in_sample(name: &str, interval: u32) -> bool {
     name.bytes().map(u32::from).sum::<u32>().is_multiple_of(interval)
 }
 
-/// Returns a fixed tenth of the incidents, or a third of those if [`are_inputs_sampled`]. Returns the
-/// [`selected_incidents`] if [`SELECTION_VARIABLE`] is `all` or names them.
+/// Returns the [`selected_incidents`], or a fixed thirtieth of them if [`are_inputs_sampled`].
 pub(crate) fn incidents_to_vary() -> Vec<Incident> {
     let mut incidents = selected_incidents();
-    if !are_all_incidents_selected() && !are_incidents_named() {
-        let interval = if are_inputs_sampled() { 3 * SAMPLING_INTERVAL } else { SAMPLING_INTERVAL };
-        incidents.retain(|incident| is_in_sample(incident.name(), interval));
+    if are_inputs_sampled() {
+        incidents.retain(|incident| is_in_sample(incident.name(), 3 * SAMPLING_INTERVAL));
     }
     incidents
 }

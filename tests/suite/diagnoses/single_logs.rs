@@ -1,7 +1,7 @@
 //! Gives each labeled incident the log of each of its nodes alone, as in `journalctl -u mariadb | galera-rca`.
 //!
 //! One log often cannot show the cause. Its screen must then lead to the evidence that can, and must not claim anything
-//! false. CI takes a tenth of the incidents. The shares are checked with `GALERA_RCA_INCIDENTS=all`, and
+//! false. By default it takes a sample of the incidents. The shares are checked with `GALERA_RCA_INCIDENTS=all`, and
 //! `--nocapture` prints each screen.
 
 use std::collections::BTreeMap;

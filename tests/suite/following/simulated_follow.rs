@@ -13,7 +13,7 @@ use galera_rca_text::node_id::NodeId;
 
 use crate::suite::plans::simulated_plans::repair;
 use crate::support::analysis::scanner;
-use crate::support::incidents::{are_all_incidents_selected, are_inputs_sampled};
+use crate::support::incidents::are_inputs_sampled;
 use crate::support::replay::{Replay, text_of};
 use crate::support::simulator::history::{History, map_in_parallel};
 use crate::support::simulator::{Moment, ServerState, SimulatedCluster};
@@ -211,14 +211,10 @@ fn mistakes_of(mut histories: Vec<History>) -> Vec<Vec<String>> {
     map_in_parallel(histories, |history| mistakes_in(&history))
 }
 
-/// A plain `cargo test` takes the histories of up to two actions, CI those of three, and the nightly run those of four.
+/// A plain `cargo test` takes the histories of up to two actions, and the nightly run those of four.
 #[test]
 fn each_statement_is_true_when_it_is_printed() {
-    let length = match () {
-        () if are_inputs_sampled() => 2,
-        () if are_all_incidents_selected() || env::var_os("GALERA_RCA_HISTORY").is_some() => 4,
-        () => 3,
-    };
+    let length = if are_inputs_sampled() && env::var_os("GALERA_RCA_HISTORY").is_none() { 2 } else { 4 };
     let mistakes = mistakes_of(History::all(length));
     assert!(mistakes.iter().all(Vec::is_empty), "{} histories\n{}", mistakes.len(), mistakes.concat().join("\n"));
 }

@@ -11,7 +11,7 @@ use serde_json::json;
 use super::redact::wrap_log;
 use super::ticket::unpack;
 use crate::support::analysis::scanner;
-use crate::support::incidents::seed_count;
+use crate::support::incidents::sampled_count;
 use crate::support::markers::MarkerForm::{self, Hexadecimal, Lines, Number, ServerWords, Word};
 use crate::support::markers::{find_markers, plant};
 use crate::support::mcp::call_tool;
@@ -131,7 +131,7 @@ fn redacted_outputs(sandbox: &Sandbox) -> Vec<(String, String)> {
 }
 
 fn assert_no_marker(messages: &[(&[&str], &[MarkerForm])]) {
-    for seed in 0..u64::from(seed_count(40)) {
+    for seed in 0..u64::from(sampled_count(40)) {
         let sandbox = write_node(messages, &mut SeededChoices::new(seed));
         let mut leaks = Vec::new();
         for (name, text) in redacted_outputs(&sandbox) {

@@ -172,7 +172,7 @@ impl History {
     }
 }
 
-/// Returns whether a slow test takes this history: a fixed tenth in a plain `cargo test`, and all in CI. All are also
+/// Returns whether a slow test takes this history: a fixed tenth in a plain `cargo test`, and all at night. All are also
 /// taken if `GALERA_RCA_HISTORY` is set, so that it can select any of them.
 pub(crate) fn is_selected(history: &History) -> bool {
     env::var_os("GALERA_RCA_HISTORY").is_some() || is_input_selected(&history.to_string())

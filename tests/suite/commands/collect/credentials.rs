@@ -7,7 +7,7 @@ use serde_json::json;
 use super::{fake_hosts, open_archive, run_collect};
 use crate::suite::security::redact::wrap_log;
 use crate::suite::security::ticket::unpack;
-use crate::support::incidents::seed_count;
+use crate::support::incidents::sampled_count;
 use crate::support::markers::MarkerForm::{Hexadecimal, Lines, Number, ServerWords, Word};
 use crate::support::markers::{find_markers, plant};
 use crate::support::mcp::call_tool_with;
@@ -128,7 +128,7 @@ fn no_credential_reaches_an_output_or_the_archive() {
     const THREADS: usize = 4;
     thread::scope(|scope| {
         for first in 0..THREADS as u64 {
-            scope.spawn(move || (first..u64::from(seed_count(40))).step_by(THREADS).for_each(assert_no_credential));
+            scope.spawn(move || (first..u64::from(sampled_count(40))).step_by(THREADS).for_each(assert_no_credential));
         }
     });
 }
