@@ -21,6 +21,8 @@ SGR_STYLES = {
     **{first + index: {"background": color} for first in (40, 100) for index, color in enumerate(COLORS)},
     **{39: {"foreground": FOREGROUND}, 49: {"background": BACKGROUND}, 90: {"foreground": DIM}},
 }
+# `open` selects the same 16 colors by their index in the palette of 256.
+PALETTE_CODES = {f"{base + 8};5;{index}": base + index % 8 + 60 * (index // 8) for base in (30, 40) for index in range(16)}
 
 
 def render_span(text: str, row: int, column: int, style: dict) -> str:
@@ -44,8 +46,8 @@ def render_svg(lines: list[str]) -> str:
                 spans.append(render_span(text, row, column, style))
                 column += len(text)
             else:
-                for code in codes.split(";"):
-                    style.update(SGR_STYLES[int(code or 0)])
+                for code in re.findall(r"[34]8;5;\d+|\d+", codes or "0"):
+                    style.update(SGR_STYLES[PALETTE_CODES.get(code) or int(code)])
         columns = max(columns, column)
     width, height = columns * CELL_WIDTH + 2 * MARGIN, len(lines) * ROW_HEIGHT + 2 * MARGIN
     size = f'width="{width}" height="{height}" viewBox="0 0 {width} {height}"'
