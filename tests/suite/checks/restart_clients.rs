@@ -21,12 +21,16 @@ fn a_member_takes_the_clients_only_if_its_accounts_are_seen_to_be_the_same() {
     assert_phrases(&answer_after("db3", |catalog| catalog), &["db2"], &["[no-member-for-clients]"]);
 
     let renamed = answer_after("db3", |catalog| catalog.replace("account\tapp", "account\tother"));
-    assert_phrases(&renamed, &["the account app@10.77.0.% differs on db3. [no-member-for-clients]"], &[]);
+    assert_phrases(
+        &renamed,
+        &["the account app@10.77.0.% differs on db3. Add --ssh HOST", "[no-member-for-clients]"],
+        &[],
+    );
 
     for node in ["db2", "db3"] {
         let denied = answer_after(node, |catalog| catalog.replace("end\t\taccounts\t\t0", "end\t\taccounts\t\t1"));
         let reason =
             format!("unknown: No member is known to be able to take the clients of db2: the accounts of {node}");
-        assert_phrases(&denied, &[&reason], &["can take its clients"]);
+        assert_phrases(&denied, &[&reason], &["can take its clients", "could not be read. Add --ssh"]);
     }
 }

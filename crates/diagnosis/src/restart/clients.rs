@@ -37,6 +37,13 @@ pub struct Limit {
     pub cause: LimitCause,
 }
 
+impl Limit {
+    /// Returns whether the evidence shows the limit, rather than failing to rule it out.
+    pub(super) fn is_proven(&self) -> bool {
+        !matches!(self.cause, LimitCause::UnreadAccounts(_))
+    }
+}
+
 /// What limits the service of a member. Strings are not escaped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LimitCause {
@@ -119,8 +126,7 @@ pub(super) fn judge(subject: Subject<'_>, members: &[Subject<'_>]) -> Result<Cov
             None => {}
         }
     }
-    let is_proven = |limit: &Limit| !matches!(limit.cause, LimitCause::UnreadAccounts(_));
-    let are_all_limited = limits.len() == members.len() && limits.iter().all(is_proven);
+    let are_all_limited = limits.len() == members.len() && limits.iter().all(Limit::is_proven);
 
     match () {
         () if limits.is_empty() && successors.is_empty() => Ok(Coverage::Quorum(own)),

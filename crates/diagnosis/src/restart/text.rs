@@ -141,7 +141,9 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
         Doubt::StateNotObserved(Some(reason)) => format!("The present state of {node} was not collected: {reason}"),
         Doubt::StateNotObserved(None) => format!("The present state of {node} was not collected."),
         Doubt::NoMemberForClients(limits) => {
-            format!("No member is known to be able to take the clients of {node}: {}.", describe_limits(limits))
+            // If each limit is proven, the doubt comes from a member that was not asked.
+            let advice = if limits.iter().all(Limit::is_proven) { format!(" {USE_ARCHIVE}.") } else { String::new() };
+            format!("No member is known to be able to take the clients of {node}: {}.{advice}", describe_limits(limits))
         }
         Doubt::UnprovenResource(name) => format!("Nothing shows that {node} has what its start needs: {name}."),
         Doubt::ViewNotLogged | Doubt::MembersNotAsked => {

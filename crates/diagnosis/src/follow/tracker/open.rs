@@ -25,7 +25,7 @@ const MAX_REMEMBERED: usize = 200;
 /// A chain gives the events of several nodes within this time the time of the first.
 const MAX_EVENT_SHIFT: TimeDelta = TimeDelta::seconds(5);
 
-/// A start waits this long for its outcome, which makes a line of text for the start needless.
+/// How long the event for a start is held back. If its outcome is known by then, the text output omits the start.
 const START_OUTCOME_WAIT: TimeDelta = TimeDelta::seconds(6);
 
 /// The shortest time between two lines that count the failed starts of a node.
