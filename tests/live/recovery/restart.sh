@@ -230,6 +230,10 @@ enter_bootstrap_address() { configure db1 'wsrep_cluster_address = gcomm://'; }
 enter_missing_directory() { configure db1 'log_bin = /srv/binlog/db1'; }
 enter_foreign_address() { configure db1 'wsrep_node_address = 192.0.2.99'; }
 enter_harmless_option() { configure db1 'max_connections = 500'; }
+enter_closed_outgoing_port() {
+    on db1 "nft 'add table ip lab; add chain ip lab output { type filter hook output priority 0; };
+        add rule ip lab output tcp dport 4567 tcp flags == syn drop'"
+}
 enter_closed_ist_port() { firewall db1 'tcp dport 4568 drop'; }
 enter_unreadable_options() { chmod 600 "$lab/db1/root$options_dir/60-galera.cnf"; }
 leave_unreadable_options() { chmod 644 "$lab/db1/root$options_dir/60-galera.cnf"; }

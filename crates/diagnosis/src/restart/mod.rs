@@ -78,7 +78,7 @@ pub enum Refusal {
     MemberBusy(NodeId, MemberActivity),
     /// The member has stopped responding, and is about to be dropped.
     MemberSuspected(NodeId),
-    /// The member accepts no connection to its group port.
+    /// A connection from the node to the group port of the member has failed. The fault can be on either side.
     MemberUnreachable(NodeId),
     /// The member reaches another one only through a third.
     MemberNeedsRelay(NodeId),

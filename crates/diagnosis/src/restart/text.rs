@@ -94,7 +94,7 @@ fn describe_refusal(refusal: &Refusal, node: &NodeId) -> String {
         Refusal::MemberBusy(member, MemberActivity::Donating) => format!("{member} is the donor of a state transfer."),
         Refusal::MemberBusy(member, MemberActivity::Desynced) => format!("{member} is desynced."),
         Refusal::MemberSuspected(member) => format!("{member} has stopped responding to another member."),
-        Refusal::MemberUnreachable(member) => format!("{member} accepts no connection to its group port."),
+        Refusal::MemberUnreachable(member) => format!("{node} cannot connect to the group port of {member}."),
         Refusal::MemberNeedsRelay(member) => format!("{member} lacks a direct connection to another member."),
         Refusal::SeveralComponents => "The nodes are in several primary components.".to_owned(),
         Refusal::UniqueData(reason) => {
@@ -121,7 +121,7 @@ fn describe_refusal(refusal: &Refusal, node: &NodeId) -> String {
             format!("The option files of {node} set {name} to {configured}, but it has joined with {running}.")
         }
         Refusal::NoPeerListens => {
-            format!("No other host in the wsrep_cluster_address of {node} accepts a connection to its group port.")
+            format!("{node} cannot connect to the group port of any other host in its wsrep_cluster_address.")
         }
         Refusal::OnlyTls => format!(
             "The option files of {node} require TLS, but the cluster uses plaintext. Add socket.dynamic=true; see \
