@@ -32,7 +32,7 @@ from bench_logs import ROOT
 
 PERFORMANCE_DOC = ROOT / "docs" / "performance.md"
 SAMPLE = ROOT / "samples" / "tls-untrusted-ca"
-PARTS = ("start", "dense", "generated", "redact", "threads", "incidents", "explainer", "rules", "many", "follow")
+PARTS = ("start", "dense", "generated", "redact", "threads", "incidents", "explainer", "rules", "many", "servers", "follow")
 WALL_CLOCK_PARTS = ("threads", "follow")
 
 # Wall-clock seconds, CPU seconds and peak memory in MiB.
@@ -85,6 +85,11 @@ def format_quartiles(values, unit=""):
 def analyze(binary, *logs, threads=1):
     """Returns the command line that analyzes the logs."""
     return [binary, "--format", "json", "--threads", str(threads), *logs]
+
+
+def with_input(file, *command):
+    """Returns a command line that runs the command with the file as its standard input."""
+    return ["sh", "-c", 'exec "$@" <"$0"', file, *command]
 
 
 def size_of(log):
@@ -236,6 +241,18 @@ class Bench:
         results = measure_alternately(self.binaries, lambda binary: run_with_peak_memory(analyze(binary, directory)), self.runs)
         self.row("2,000 small logs of different nodes", extract(results, lambda result: result.cpu), " s")
         self.row("… peak memory", extract(results, lambda result: result.peak), " MiB")
+
+    def servers(self):
+        """Measures `mcp` and `follow`, from their start to the end of their input, on a small and a large log."""
+        client = {"protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": {"name": "bench", "version": "1"}}
+        requests = self.directory / "requests.jsonl"
+        for label, log in (("a node's log", SAMPLE / "node3.log"), ("event-dense log", self.write_log(bench_logs.real_logs(self.options.corpus), 50))):
+            calls = (("initialize", client), ("tools/call", {"name": "analyze", "arguments": {"paths": [log.name]}}))
+            messages = ({"jsonrpc": "2.0", "id": method, "method": method, "params": params} for method, params in calls)
+            requests.write_text("".join(json.dumps(message) + "\n" for message in messages))
+            label += f", {size_of(log)}" if log.parent != SAMPLE else ""
+            self.compare(f"`analyze` through `mcp`, {label}", lambda binary: with_input(requests, binary, "mcp", "--root", log.parent))
+            self.compare(f"`follow` on a pipe, {label}", lambda binary: with_input(log, binary, "follow", "-"))
 
     def follow(self):
         """Measures the latency of `follow`."""

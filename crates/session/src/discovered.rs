@@ -111,10 +111,12 @@ impl DiscoveredFiles {
             servers = self.combine_option_files(&servers).into_iter().collect();
         }
         let (mut user_databases, mut state_file_modified, mut has_other_engines) = (None, None, None);
+        let mut last_run_time = None;
         if let Some(source) = self.texts.sources().iter().find(|source| source.ends_with(HOST_FACTS_FILE)) {
             let facts = Arc::new(HostFacts::parse(source, &String::from_utf8_lossy(self.texts.content(source))));
             user_databases = self.user_databases(&facts);
             state_file_modified = facts.data_file(STATE_FILE).map(|metadata| metadata.modified);
+            last_run_time = facts.last_run_time();
             if servers.is_empty() && name.is_some() && has_broken_option_link(&facts) {
                 let (configuration, host) = Default::default();
                 servers.push(NodeOptionFiles { node: name.map(str::to_owned), configuration, is_local: false, host });
@@ -162,6 +164,7 @@ impl DiscoveredFiles {
                     at: None,
                     lacks_state_file: !may_have_state_file,
                     state_file_modified,
+                    last_run_time,
                     user_databases: user_databases.clone(),
                     has_other_engines,
                     storage,

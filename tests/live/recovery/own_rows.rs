@@ -46,6 +46,8 @@ const STATES_WITH_OWN_ROWS: &[(&str, &str, Join)] = &[
     ("forced-primary-killed-beyond", "force_primary kill_server; overrun_gcache", Join::Refused),
     ("without-galera", "pass_seqno; run_without_galera; pass_seqno", Join::ByIst),
     ("without-galera-then-ist", "run_without_galera; pass_seqno; rejoin db3; stop db3; overrun_gcache", Join::Refused),
+    ("unlogged-run-beyond", "run_with_another_log; overrun_gcache", Join::Refused),
+    ("unlogged-run-killed-beyond", "run_with_another_log kill_server; overrun_gcache", Join::Refused),
     ("without-galera-beyond", "run_without_galera; overrun_gcache", Join::Refused),
     (
         "ahead-of-the-cluster",

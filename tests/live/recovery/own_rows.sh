@@ -68,6 +68,18 @@ run_without_galera() {
     configure db3
 }
 
+# run_with_another_log [COMMAND]: like run_without_galera, but the journal has no line of that server.
+run_with_another_log() {
+    stop db3
+    sleep 3
+    configure db3 "wsrep_on = OFF"$'\n'"log_error = /var/lib/mysql/maintenance.log"
+    on db3 'systemctl start mariadb'
+    sql db3 "$own_rows"
+    "${1:-stop}" db3
+    configure db3
+    rm $lab/db3/data/maintenance.log
+}
+
 # bootstrap_stale_node HOST HOST: bootstraps db1, which has missed the own rows, after these two have stopped in this order.
 bootstrap_stale_node() {
     stop db1

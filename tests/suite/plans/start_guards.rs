@@ -13,7 +13,7 @@ use galera_rca_plan::{Action, ClusterState, Question, Repairs, Step, plan};
 use galera_rca_text::node_id::NodeId;
 
 use crate::support::analysis::document_in;
-use crate::support::incidents::incident;
+use crate::support::incidents::{incident, unpack};
 use crate::support::prerequisites::require_programs;
 use crate::support::{Sandbox, assert_phrases, repo_root, run_command};
 
@@ -77,8 +77,26 @@ fn rows_from_a_run_without_galera_are_saved_even_after_an_ist() {
 }
 
 #[test]
-fn rows_behind_a_filter_or_from_an_import_allow_only_a_start_by_ist() {
-    for incident in ["filtered-rows-on-a-stopped-node", "imported-rows-on-a-stopped-node"] {
+fn short_command_looks_for_starts_since_the_last_shutdown_of_the_server() {
+    let sandbox = unpack(&repo_root().join(incident("run-with-another-error-log")));
+    let journals = ["db1", "db2", "db3"].map(|node| format!("case/{node}.node/journal.log"));
+    let steps = document_in(&sandbox.path(""), &journals).plan.expect("a plan").steps;
+    let start = steps.iter().find(|step| step.action == Action::Start).expect("a start");
+    // The journal ends at 03:48:50, when systemd stopped the run without Galera.
+    assert!(start.run[0].contains("journalctl -u mariadb -S '2027-01-10 03:48:38"), "{}", start.run[0]);
+}
+
+#[test]
+fn nodes_without_a_log_beside_a_forced_primary_get_no_manual_bootstrap() {
+    let archive = incident("forced-primary-beside-erased-journals");
+    let runbook = Sandbox::new().run_at_root(&["runbook", &archive]).text();
+    assert_phrases(&runbook, &["galera-rca collect db1 db2 db3"], &["galera_new_cluster", "systemctl start"]);
+}
+
+#[test]
+fn rows_behind_a_filter_from_an_import_or_from_an_unlogged_run_allow_only_a_start_by_ist() {
+    for incident in ["filtered-rows-on-a-stopped-node", "imported-rows-on-a-stopped-node", "run-with-another-error-log"]
+    {
         let archive = format!("tests/incidents/data-loss/{incident}/evidence.tar.xz");
         let steps = document_in(repo_root(), std::slice::from_ref(&archive)).plan.expect("a plan").steps;
         let mut before_start = steps.iter().take_while(|step| step.action != Action::Start);

@@ -450,7 +450,7 @@ fn describe_missing_cause(group: &[FailingMember<'_>]) -> &'static str {
     } else if lacks_logs {
         "Only other members have a log in the input, so the cause is uncertain."
     } else if group[0].status.state == OperationalState::Stopped {
-        "The logs show no later start."
+        "The server has logged no later start."
     } else if group.iter().any(|member| has_died_unnoticed(member.node)) {
         "The logs show no error that explains this."
     } else {

@@ -68,7 +68,10 @@ pub fn followed_nodes(document: &Document, model: &ClusterModel<'_>) -> Followed
             // Only a status query has reached this node.
             None => FollowedNode::new(status.state, false),
         };
-        nodes.insert(status.node.clone(), node);
+        // A node that has formed a cluster of its own is listed twice. It is still missing from the other one.
+        if nodes.get(&status.node).is_none_or(FollowedNode::is_working) {
+            nodes.insert(status.node.clone(), node);
+        }
     }
     nodes
 }

@@ -5,6 +5,7 @@
 //! the logs, unless it is a snapshot that contradicts them and may be older; see [`StatusReport::is_newer`]. The
 //! evidence that loses is kept in [`LiveEvidence::conflict`], so that reports can show it.
 
+use chrono::{DateTime, TimeDelta};
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_node::container::{Container, ContainerState};
@@ -86,12 +87,23 @@ pub struct Collection {
     pub lacks_state_file: bool,
     /// When `grastate.dat` was last written, in seconds since 1970.
     pub state_file_modified: Option<i64>,
+    /// The last time at which the files of the data show a running server, with or without Galera, in the same unit.
+    pub last_run_time: Option<i64>,
     /// The databases of users in the data directory or on the running server. `None` if the directory was not listed.
     pub user_databases: Option<Vec<String>>,
     /// Whether a table of a user has another engine than InnoDB, whose rows Galera replicates only while an option says
     /// so. `None` if the files of the tables were not listed.
     pub has_other_engines: Option<bool>,
     pub storage: Storage,
+}
+
+impl Collection {
+    /// Returns how long before the time `logged` a file of this host was `modified`. The result is negative if that was later.
+    pub(crate) fn age_at(&self, modified: i64, logged: Timestamp) -> Option<TimeDelta> {
+        // A server that logs no time zone uses that of its host.
+        let offset = TimeDelta::seconds(logged.offset.or(self.at?.offset)?.into());
+        Some(logged.time - DateTime::from_timestamp(modified, 0)?.naive_utc() - offset)
+    }
 }
 
 /// The status variables that place a server in the history of its cluster.

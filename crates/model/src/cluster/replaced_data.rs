@@ -4,7 +4,7 @@
 //! the seqno -1 and a saved view. So has a server that was started again and died without leaving a line, which is why
 //! the seqno -1 alone proves nothing.
 
-use chrono::{DateTime, TimeDelta};
+use chrono::TimeDelta;
 use galera_rca_log::parse::event::Gtid;
 
 use super::data_history::DataHistory;
@@ -99,9 +99,6 @@ impl ClusterModel<'_> {
 
 /// Returns how long before `shutdown` the collected `grastate.dat` was last written.
 fn age_of_state_file(node: &NodeHistory<'_>, shutdown: &LoggedPosition) -> Option<TimeDelta> {
-    let (collection, logged) = (node.live.collection?, shutdown.line.position.time?);
-    // A server that logs no time zone uses that of its host.
-    let offset = TimeDelta::seconds(logged.offset.or(collection.at?.offset)?.into());
-    let written = DateTime::from_timestamp(collection.state_file_modified?, 0)?.naive_utc();
-    Some(logged.time - written - offset)
+    let collection = node.live.collection?;
+    collection.age_at(collection.state_file_modified?, shutdown.line.position.time?)
 }

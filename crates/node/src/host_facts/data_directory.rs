@@ -24,6 +24,10 @@ const SERVER_FILES: [&str; 8] = [
     "wsrep_sst.pid",
 ];
 
+/// The files that a server writes even without Galera, and that a recovery of the position leaves alone. A shutdown
+/// writes the first, and the second remains after a kill.
+const RUN_FILES: [&str; 2] = ["ib_buffer_pool", "ibtmp1"];
+
 /// Matches the relative paths of the files that a server or an SST creates in a data directory, and of those that an SST
 /// keeps (`cpat` in `wsrep_sst_mariabackup`).
 static OWN_FILE: LazyLock<Regex> = LazyLock::new(|| {
@@ -56,6 +60,13 @@ pub(super) const FACTS: &[Fact] = &[
             }
             _ => &[Content::Object, Content::Keyword, Content::USER, Content::USER],
         },
+    },
+    Fact {
+        name: "run-file",
+        commands: list,
+        rows: |_, answers| run_files(answers[0].if_successful()?),
+        store: |facts, lines| facts.run_files = lines.parse(parse_entry),
+        contents: |_| &[Content::Fixed, Content::Keyword, Content::USER, Content::USER],
     },
     Fact {
         name: "linked-table",
@@ -123,14 +134,26 @@ fn scan_of_data<'a>(answers: &[&'a Answer]) -> Option<&'a Answer> {
 /// Returns the subdirectories and the server's files in a data directory. Returns `None` for a directory that has only
 /// other entries, because an option file could otherwise have any directory listed through `sudo`.
 fn data_entries(output: &str) -> Option<Rows> {
-    let mut rows = entries(output)?;
-    for row in &mut rows {
-        row[0] = row[0].rsplit('/').next()?.to_owned();
-    }
+    let mut rows = entries_by_name(output)?;
     let is_server_file = |row: &Vec<String>| SERVER_FILES.contains(&row[0].as_str());
     let is_empty = rows.iter().all(|row| SYSTEM_DIRECTORIES.contains(&row[0].as_str()));
     rows.retain(|row| row[1] == "directory" || is_server_file(row));
     (is_empty || rows.iter().any(is_server_file)).then_some(rows)
+}
+
+fn run_files(output: &str) -> Option<Rows> {
+    let mut rows = entries_by_name(output)?;
+    rows.retain(|row| RUN_FILES.contains(&row[0].as_str()));
+    Some(rows)
+}
+
+/// Returns the entries in the listing of one directory, each with its name instead of its path.
+fn entries_by_name(output: &str) -> Option<Rows> {
+    let mut rows = entries(output)?;
+    for row in &mut rows {
+        row[0] = row[0].rsplit('/').next()?.to_owned();
+    }
+    Some(rows)
 }
 
 /// Returns the paths that `grep` has found in the `.isl` files, or `None` if it failed. It exits with 1 if there is none.

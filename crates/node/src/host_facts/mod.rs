@@ -133,6 +133,8 @@ pub struct HostFacts {
     pub outside_files: Option<FactList<String>>,
     /// The databases and files in the data directory that are symbolic links with a target, as relative paths.
     pub data_links: Option<FactList<String>>,
+    /// The files in the data directory whose times show when a server has last run on it.
+    pub run_files: Option<FactList<FileEntry>>,
     /// The first few tables of users whose files are not those of InnoDB, as `SCHEMA/TABLE`.
     pub other_engine_tables: Option<FactList<String>>,
     /// The first few files in the data directory that are not the server's, as relative paths.
@@ -256,6 +258,11 @@ impl HostFacts {
     /// Returns the metadata of one of the server's own files in the data directory, or `None` if it is not listed.
     pub fn data_file(&self, name: &str) -> Option<&FileMetadata> {
         self.data_entries.as_ref()?.items.iter().find(|item| item.value.path == name)?.value.metadata.as_ref()
+    }
+
+    /// Returns the last time at which the data directory shows a running server, in seconds since 1970.
+    pub fn last_run_time(&self) -> Option<i64> {
+        self.run_files.as_ref()?.items.iter().filter_map(|item| Some(item.value.metadata.as_ref()?.modified)).max()
     }
 
     /// Returns the first value of a property of the unit, or `None` if it is empty or unknown.

@@ -139,7 +139,9 @@ fn is_comparable(node: &Node) -> bool {
     // The cluster has continued without such a node, so it is no candidate, and its data is saved.
     let is_superseded = !node.is_contested()
         && match node.reason() {
-            Some(Reason::LostVote { .. } | Reason::AheadOfBootstrap) => true,
+            Some(Reason::LostVote { .. }) => true,
+            // Without its log, it may have been in a second primary component.
+            Some(Reason::AheadOfBootstrap) => node.has_own_history,
             Some(Reason::AheadOfCluster) => node.last_view == LastView::LeftEarlier,
             _ => false,
         };

@@ -114,6 +114,13 @@ impl Steps<'_> {
         let likely_node = self.describe_likely_bootstrap_node();
         let mut text = format!("Choose the node with the highest seqno. Among equals, any will do.{likely_node}");
 
+        // An earlier step may have printed their positions too.
+        let is_candidate = |node: &&Node| candidates.iter().any(|candidate| candidate.id == node.id);
+        let others = Vec::from_iter(self.state.nodes.iter().filter(|node| !is_candidate(node)).map(|node| &node.id));
+        if !others.is_empty() {
+            text += &format!(" Leave out {}, whatever the seqno.", format_name_list(&others));
+        }
+
         let damaged =
             self.state.nodes.iter().filter(|node| node.is_damaged() && node.last_view != LastView::LeftEarlier);
         let damaged = Vec::from_iter(damaged.map(|node| &node.id));

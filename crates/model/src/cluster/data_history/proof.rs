@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::timestamp::Timestamp;
+use galera_rca_log::parse::vocabulary::ProcessEnding;
 
 use super::{BootstrapPoint, DataHistory, Formation, Standing};
 use crate::cluster::{ClusterModel, Moment, NodeHistory};
@@ -16,7 +17,7 @@ use crate::identity::id::is_same_id;
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::membership::{DepartureKind, MembershipRecord, View};
-use crate::process::ServerProcess;
+use crate::process::{AbsenceSign, LinePosition, ServerProcess};
 use crate::state::OperationalState;
 use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
 
@@ -62,6 +63,23 @@ impl<'a> ClusterModel<'a> {
             || node.live.has_row_filter
             || data.is_some_and(|data| data.has_kept_local_run && !data.is_member)
             || self.has_own_import(node)
+            || self.has_unlogged_run(node)
+    }
+
+    /// Returns whether the files of the node show a server at a time at which its log shows none, and no SST has replaced
+    /// them since. That server may have run without Galera.
+    pub(super) fn has_unlogged_run(&self, node: &NodeHistory<'_>) -> bool {
+        let Some((collection, log)) = node.live.collection.zip(self.log_of(node)) else { return false };
+        let Some(last_run) = collection.last_run_time.filter(|_| node.has_user_databases() != Some(false)) else {
+            return false;
+        };
+        let age_at = |line: LinePosition| collection.age_at(last_run, line.time?);
+        let is_later = |line: LinePosition| age_at(line).is_some_and(|age| age > TimeDelta::zero());
+
+        let has_begun = |process: &&ServerProcess| !process.started.is_some_and(is_later);
+        let logged_end = servers(log).rfind(has_begun).and_then(proven_end);
+        logged_end.and_then(age_at).is_some_and(|age| age < -CLOCK_SKEW)
+            && !node.ssts.iter().any(|sst| is_later(sst.position))
     }
 
     /// Returns whether the node has imported a tablespace since its last SST, and no peer is known to have imported it too.
@@ -92,6 +110,12 @@ impl<'a> ClusterModel<'a> {
             let all = self.nodes_of(node.cluster).filter_map(|other| other.live.collection?.at);
             let near = all.filter(|time| own.utc_or_local() - time.utc_or_local() <= CLOCK_SKEW);
             return near.min_by_key(Timestamp::utc_or_local);
+        }
+
+        // The later lines of systemd can be those of a run whose server has logged to another file.
+        let shut_down = servers(log).next_back().filter(|last| last.ending == ProcessEnding::Shutdown);
+        if let Some(end) = shut_down.and_then(|last| last.ended?.time) {
+            return Some(end);
         }
 
         // A server that dies logs nothing, so its last line can be that of its start.
@@ -216,6 +240,20 @@ impl<'a> ClusterModel<'a> {
         lost.retain(|id| last.members.len() < size_before && self.name_of_id(log, id).is_none());
         lost.into_iter().filter(|id| last.members.iter().all(|member| **member != **id)).collect()
     }
+}
+
+/// Iterates over the processes of a log, without those that only recover the position.
+fn servers(log: &Log) -> impl DoubleEndedIterator<Item = &ServerProcess> {
+    log.processes.iter().filter(|process| process.ending != ProcessEnding::Recovery)
+}
+
+/// Returns the line by which a process had certainly ended, unless that is only the start of the next one.
+fn proven_end(process: &ServerProcess) -> Option<LinePosition> {
+    if process.ending == ProcessEnding::Shutdown {
+        return process.ended;
+    }
+    let absence = process.absence.as_ref().filter(|absence| absence.sign != AbsenceSign::Start)?;
+    Some(absence.line.position)
 }
 
 /// Returns the last primary view in which the server of a log had the data of its cluster.

@@ -51,6 +51,9 @@ impl ClusterModel<'_> {
     /// more than a missing log.
     fn is_data_covered(&self, node: &NodeHistory<'_>, data: Option<&NodeData>) -> bool {
         let Some(log) = self.log_of(node).filter(|log| log.is_member()) else { return true };
+        if self.has_unlogged_run(node) {
+            return false;
+        }
 
         // The log ends between the decision to bootstrap and the view that shows with which data.
         let is_starting =
