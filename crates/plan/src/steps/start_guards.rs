@@ -61,7 +61,8 @@ impl Steps<'_> {
             }
             StartGuard::IstTest => {
                 let mut steps = Vec::new();
-                if !node.is_collected {
+                // A container that has never started has no log, and another collection would find no more.
+                if !node.is_collected && !self.state.platforms.contains_key(&node.id) {
                     steps.push(self.request_evidence(OpenQuestion::Data));
                 }
                 let condition = if stop.is_some() { Condition::Down } else { node.condition };
