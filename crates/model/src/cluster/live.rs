@@ -87,7 +87,7 @@ pub struct Collection {
     pub lacks_state_file: bool,
     /// When `grastate.dat` was last written, in seconds since 1970.
     pub state_file_modified: Option<i64>,
-    /// The last time at which the files of the data show a running server, with or without Galera, in the same unit.
+    /// The last time at which the files show a running server, with or without Galera, in the same unit.
     pub last_run_time: Option<i64>,
     /// The databases of users in the data directory or on the running server. `None` if the directory was not listed.
     pub user_databases: Option<Vec<String>>,

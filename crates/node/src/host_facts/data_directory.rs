@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::declaration::{Answer, Content, Fact, FactCommand, Privilege, Rows, Scope, Wait, row};
-use super::files::{entries, list_command, parse_entry};
+use super::files::{entries, examine, list_command, parse_entry};
 use super::parse_text;
 
 /// The directories in a data directory that are not databases of a user. `test` may have a user's tables.
@@ -24,8 +24,8 @@ const SERVER_FILES: [&str; 8] = [
     "wsrep_sst.pid",
 ];
 
-/// The files that a server writes even without Galera, and that a recovery of the position leaves alone. A shutdown
-/// writes the first, and the second remains after a kill.
+/// The files that show a run of the server, even without Galera. A shutdown writes the first, and the second remains after
+/// a kill. The other files of InnoDB also change when only the position is recovered.
 const RUN_FILES: [&str; 2] = ["ib_buffer_pool", "ibtmp1"];
 
 /// Matches the relative paths of the files that a server or an SST creates in a data directory, and of those that an SST
@@ -63,8 +63,8 @@ pub(super) const FACTS: &[Fact] = &[
     },
     Fact {
         name: "run-file",
-        commands: list,
-        rows: |_, answers| run_files(answers[0].if_successful()?),
+        commands: list_with_pid_file,
+        rows: |_, answers| run_files(answers),
         store: |facts, lines| facts.run_files = lines.parse(parse_entry),
         contents: |_| &[Content::Fixed, Content::Keyword, Content::USER, Content::USER],
     },
@@ -141,9 +141,25 @@ fn data_entries(output: &str) -> Option<Rows> {
     (is_empty || rows.iter().any(is_server_file)).then_some(rows)
 }
 
-fn run_files(output: &str) -> Option<Rows> {
-    let mut rows = entries_by_name(output)?;
+/// Returns the listing of the data directory, followed by a command that examines the pid file.
+fn list_with_pid_file(scope: &Scope) -> Vec<FactCommand> {
+    let mut commands = list(scope);
+    let pid_file = scope.accessed_paths.iter().find(|path| path.extension() == Some("pid".as_ref()));
+    commands.extend(pid_file.filter(|_| scope.datadir.is_some()).map(|path| examine(path)));
+    commands
+}
+
+/// Returns the [`RUN_FILES`] and the pid file, which remains after a kill even if a recovery then deletes `ibtmp1`.
+fn run_files(answers: &[&Answer]) -> Option<Rows> {
+    let mut rows = entries_by_name(answers[0].if_successful()?)?;
     rows.retain(|row| RUN_FILES.contains(&row[0].as_str()));
+
+    let pid_file = answers.get(1).and_then(|answer| entries(answer.if_successful()?));
+    for mut row in pid_file.into_iter().flatten() {
+        // Its real name can be that of the host.
+        "pid".clone_into(&mut row[0]);
+        rows.push(row);
+    }
     Some(rows)
 }
 

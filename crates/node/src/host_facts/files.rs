@@ -79,8 +79,12 @@ fn programs(scope: &Scope, answers: &[&Answer]) -> Option<Rows> {
     )
 }
 
+/// Returns the command that describes one path, in the form of [`list_command`].
+pub(super) fn examine(path: &Path) -> FactCommand {
+    FactCommand::on_paths(&["stat", "-L", "-c", STAT_FORMAT], [path])
+}
+
 fn examine_paths(scope: &Scope) -> Vec<FactCommand> {
-    let examine = |path: &Path| FactCommand::on_paths(&["stat", "-L", "-c", STAT_FORMAT], [path]);
     let markers = scope.markers.iter().map(|marker| examine(marker).privileged(Privilege::Never));
     scope.paths.iter().map(|path| examine(path)).chain(markers).collect()
 }

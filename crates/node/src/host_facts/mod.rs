@@ -133,7 +133,7 @@ pub struct HostFacts {
     pub outside_files: Option<FactList<String>>,
     /// The databases and files in the data directory that are symbolic links with a target, as relative paths.
     pub data_links: Option<FactList<String>>,
-    /// The files in the data directory whose times show when a server has last run on it.
+    /// The files whose times show when the server has last run.
     pub run_files: Option<FactList<FileEntry>>,
     /// The first few tables of users whose files are not those of InnoDB, as `SCHEMA/TABLE`.
     pub other_engine_tables: Option<FactList<String>>,
@@ -260,7 +260,7 @@ impl HostFacts {
         self.data_entries.as_ref()?.items.iter().find(|item| item.value.path == name)?.value.metadata.as_ref()
     }
 
-    /// Returns the last time at which the data directory shows a running server, in seconds since 1970.
+    /// Returns the last time at which the files show a running server, in seconds since 1970.
     pub fn last_run_time(&self) -> Option<i64> {
         self.run_files.as_ref()?.items.iter().filter_map(|item| Some(item.value.metadata.as_ref()?.modified)).max()
     }
