@@ -96,7 +96,9 @@ set_provider_options() { configure "$1" "wsrep_provider_options = \"gcache.size=
 # The server then has loaded the files that are on its disk.
 restore_and_restart() { reset_hosts; sleep 1; stop "$1"; }
 
-enter_healthy() { :; }
+# After a partition, the cluster is whole a few seconds before all direct connections are back.
+is_connected_directly() { ! server_log "$1" | grep -o 'relay requesting o[nf]' | tail -n 1 | grep -q 'on$'; }
+enter_healthy() { for host in $nodes; do retry 60 is_connected_directly "$host"; done; }
 enter_peer_stopped() { stop db3; }
 enter_peer_killed() { kill_server db3; }
 enter_peer_cut_off() { firewall db3 'tcp dport 4567 drop'; firewall db3 'tcp sport 4567 drop'; retry 60 has_size db1 2; }
