@@ -18,6 +18,7 @@ use galera_rca_log::parse::sensitive::{NameKind, PasswordMask};
 use galera_rca_node::activity::{contains_sessions, parse_maxscale_report};
 use galera_rca_node::certificate::description::Describer;
 use galera_rca_node::configuration::load::redact_secrets;
+use galera_rca_node::container::resource::{describe_recovering_pods, is_recovery_status};
 use galera_rca_node::container::{self, CONTAINER_FILE, Container, DescriptionLine, SavedContainer};
 use galera_rca_node::gaps::POD_NOT_CREATED;
 use galera_rca_node::host_facts::HOST_FACTS_FILE;
@@ -63,6 +64,11 @@ enum Content {
 }
 
 impl NodeFile {
+    fn of_container(node_dir: (usize, Option<String>), container: Container) -> Self {
+        let content = Content::Container(container.into());
+        Self { node_dir, relative_path: CONTAINER_FILE.to_owned(), kind: FileKind::Pods, content, server: None }
+    }
+
     /// Returns whether the file shows connections, transactions or locks.
     pub(crate) fn is_snapshot(&self) -> bool {
         matches!(self.content, Content::Snapshot(_))
@@ -246,15 +252,29 @@ impl NodeFiles {
             let Some(pod) = containers.iter().find_map(|(_, other)| other.missing_sibling(name, &line)) else {
                 continue;
             };
-            added.push(NodeFile {
-                node_dir: file.node_dir.clone(),
-                relative_path: CONTAINER_FILE.to_owned(),
-                kind: FileKind::Pods,
-                content: Content::Container(pod.into()),
-                server: None,
-            });
+            added.push(NodeFile::of_container(file.node_dir.clone(), pod));
         }
         self.files.extend(added);
+    }
+
+    /// Adds a description for each pod that has none, and for which the file at `path` has a position. Returns `false` if
+    /// that file is not the resource of an operator in a recovery.
+    pub(crate) fn add_recovering_pods(&mut self, path: &Path) -> bool {
+        let Some(bytes) = read_small_file(path).ok().filter(|bytes| is_recovery_status(bytes)) else { return false };
+        let pods = describe_recovering_pods(&path.to_string_lossy(), &String::from_utf8_lossy(&bytes));
+        let has_pods = !pods.is_empty();
+
+        for pod in pods {
+            let own = Vec::from_iter(self.files.iter().filter(|file| file.node_dir.1.as_ref() == Some(&pod.name)));
+            if own.iter().any(|file| file.kind == FileKind::Pods) {
+                continue;
+            }
+            let unused_number = || self.files.iter().map(|file| file.node_dir.0).max().unwrap_or(0) + 1;
+            let number = own.first().map_or_else(unused_number, |file| file.node_dir.0);
+            self.names.push(pod.name.clone());
+            self.files.push(NodeFile::of_container((number, Some(pod.name.clone())), pod));
+        }
+        has_pods
     }
 
     fn add_node_dir(&mut self, number: usize, node_dir: &NodeDir, logs: &[LogSource], describer: &Describer) {
@@ -286,13 +306,7 @@ impl NodeFiles {
         }
         match read_container(node_dir) {
             Ok(None) => {}
-            Ok(Some(container)) => {
-                self.files.push(new_file(
-                    CONTAINER_FILE.to_owned(),
-                    FileKind::Pods,
-                    Content::Container(container.into()),
-                ));
-            }
+            Ok(Some(container)) => self.files.push(NodeFile::of_container((number, node_dir.name.clone()), container)),
             Err(error) => self.problems.push(format!("{error:#}")),
         }
     }

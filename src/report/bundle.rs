@@ -87,7 +87,7 @@ pub(crate) fn find_node_files(inputs: &InputArgs, analysis: &Analysis, foreign_p
         }
     }
 
-    let (mut explicit, mut withheld) = (Vec::new(), Vec::new());
+    let (mut explicit, mut others) = (Vec::new(), Vec::new());
     for path in discovered.sources.iter().flat_map(|source| &source.files) {
         if discovered.node_dirs.iter().flat_map(|directory| &directory.files).any(|(known, _)| known == path) {
             continue;
@@ -100,7 +100,7 @@ pub(crate) fn find_node_files(inputs: &InputArgs, analysis: &Analysis, foreign_p
         } else if starts_like_snapshot(path) {
             explicit.push(directory(FileKind::Status));
         } else {
-            withheld.push((path.clone(), "it is neither a server log nor a status snapshot"));
+            others.push(path.clone());
         }
     }
     if inputs.is_local() {
@@ -109,7 +109,11 @@ pub(crate) fn find_node_files(inputs: &InputArgs, analysis: &Analysis, foreign_p
     discovered.node_dirs.extend(explicit);
     discovered.node_dirs = group_by_node(discovered.node_dirs, &analysis.document);
     let mut node_files = NodeFiles::read(&discovered);
-    node_files.withheld.extend(withheld);
+    for path in others {
+        if !node_files.add_recovering_pods(&path) {
+            node_files.withheld.push((path, "it is neither a server log nor a status snapshot"));
+        }
+    }
     for path in logs.iter().filter(|path| is_gone(path)) {
         let name = if path == Path::new("-") { "standard input".into() } else { path.to_string_lossy() };
         node_files.problems.push(format!("{name}: cannot be read a second time; save it to a file, and pass that"));

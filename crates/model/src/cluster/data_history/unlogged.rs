@@ -218,6 +218,12 @@ impl ClusterModel<'_> {
         }
     }
 
+    /// Returns whether the losing vote under the name of a node with a log is that of another server with the same name.
+    fn has_expelled_namesake(&self, node: &NodeHistory<'_>, ballot: &Ballot<'_>) -> bool {
+        let mut logs = ballot.expelled.iter().filter_map(|name| self.log_of(self.node(node.cluster, name)?));
+        node.log.is_some() && logs.any(|log| log.identity.own_name() == Some(node.name))
+    }
+
     /// Marks the nodes out of service that may have writes of their own, although the replay has found none.
     fn mark_nodes_out_of_service(
         &self,
@@ -242,7 +248,8 @@ impl ClusterModel<'_> {
                 continue;
             }
 
-            if let Some(ballot) = vote_lost_according_to_peers(node, ballots) {
+            let lost_vote = vote_lost_according_to_peers(node, ballots);
+            if let Some(ballot) = lost_vote.filter(|ballot| !self.has_expelled_namesake(node, ballot)) {
                 let may_be_right = ballot.has_success_won == Some(false);
                 let reason = Reason::LostVote { is_disputed: may_be_right || ballot.is_tied() };
                 let data = history.mark_unique(node.name, reason, may_be_right);
