@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Metadata};
 use std::path::{Path, PathBuf};
 
+use galera_rca_node::container::CONTAINER_FILE;
 use galera_rca_node::kind::SNIFF_BYTES;
 use galera_rca_node::layout::{FileKind, is_own_report};
 
@@ -111,7 +112,13 @@ impl<'a> InputSearch<'a> {
                 )
         };
         let has_options = self.accepts_option_files && items.iter().any(|item| item.info.kind == FileKind::OptionFile);
-        if problems.is_empty() && !has_options && !items.iter().any(|item| is_analyzable(item.info.kind)) {
+        // The bundle of an operator's recovery status has only these.
+        let has_containers = items.iter().any(|item| item.path.ends_with(CONTAINER_FILE));
+        if problems.is_empty()
+            && !has_options
+            && !has_containers
+            && !items.iter().any(|item| is_analyzable(item.info.kind))
+        {
             let skipped = skipped_files + items.len() as u64;
             return self.problems.push(InputProblem::NoLogInDirectory { path: root.to_path_buf(), skipped });
         }

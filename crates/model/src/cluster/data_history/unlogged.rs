@@ -221,7 +221,7 @@ impl ClusterModel<'_> {
     /// Returns whether the losing vote under the name of a node with a log is that of another server with the same name.
     fn has_expelled_namesake(&self, node: &NodeHistory<'_>, ballot: &Ballot<'_>) -> bool {
         let mut logs = ballot.expelled.iter().filter_map(|name| self.log_of(self.node(node.cluster, name)?));
-        node.log.is_some() && logs.any(|log| log.identity.own_name() == Some(node.name))
+        node.log.is_some() && logs.any(|log| log.identity.own_names().any(|name| name.value == node.name))
     }
 
     /// Marks the nodes out of service that may have writes of their own, although the replay has found none.
