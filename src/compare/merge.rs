@@ -29,7 +29,7 @@ pub(super) fn run(options: &CompareArgs, side: &str, path: &Path) -> Result<u8> 
 
     let summary = write_file(options, side, path).map_err(|error| anyhow!("{error:#}. No file was written."))?;
     let mut out = terminal::stdout();
-    for line in summary.differences.iter().chain(&summary.exclusions) {
+    for line in summary.differences.iter().chain(&summary.exclusions).chain(&summary.damage) {
         writeln!(out, "{line}")?;
     }
     writeln!(out, "Accounts, views and stored programs are not merged.")?;

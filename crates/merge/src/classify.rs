@@ -25,12 +25,18 @@ const BATCH_BYTES: usize = 1 << 20;
 /// A longer row of the cluster is listed only by its key.
 const MAX_LISTED_BYTES: usize = 64 << 10;
 
+/// The errors with which a server reports a corrupt or crashed table, or one that its engine has lost.
+const DAMAGE_ERRORS: [&str; 6] =
+    ["ERROR 1034 ", "ERROR 1194 ", "ERROR 1195 ", "ERROR 1712 ", "ERROR 1877 ", "ERROR 1932 "];
+
 /// What has been found in one table.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Counts {
     pub inserts: u64,
     pub conflicts: u64,
     pub only_in_cluster: u64,
+    /// Whether the scan has ended early, because a server has found damage.
+    pub is_damaged: bool,
 }
 
 /// Receives the lines for each row. `table` is an index into [`Schema::tables`].
@@ -138,7 +144,16 @@ impl<'a> Classifier<'a> {
         for &index in &schema.order {
             self.current = index;
             let table = &schema.tables[index].table;
-            RangeScan { servers: &servers, table, leaf_rows: LEAF_ROWS, max_rows: 2 * LEAF_ROWS }.run(self)?;
+            // A failed batch could otherwise have the rows of another table, which would then be missing without notice.
+            let is_independent = self.waiting.is_empty();
+            match (RangeScan { servers: &servers, table, leaf_rows: LEAF_ROWS, max_rows: 2 * LEAF_ROWS }).run(self) {
+                Err(RowError::Failed(reason)) if is_independent && reports_damage(&reason) => {
+                    self.counts[index].is_damaged = true;
+                    self.queue.clear();
+                    self.waiting.clear();
+                }
+                result => result?,
+            }
             self.is_open[index] = std::mem::take(&mut self.has_waited);
         }
 
@@ -369,4 +384,8 @@ impl RangeVisitor for Classifier<'_> {
         self.source.report_progress(self.compared_rows, self.estimated_rows.max(self.compared_rows));
         Ok(())
     }
+}
+
+fn reports_damage(error: &str) -> bool {
+    DAMAGE_ERRORS.iter().any(|code| error.contains(code))
 }

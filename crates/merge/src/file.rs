@@ -157,6 +157,9 @@ impl<'a, S: Read + Write + Seek> MergeFile<'a, S> {
                 table.is_on_losing_side.then_some(&["--create-options", "--", &*table.schema, &*table.name][..]),
             )?;
         }
+        for line in &summary.damage {
+            add(line, None)?;
+        }
         let is_mariadb = self.merge.losing.catalog.value("version").contains("MariaDB");
         let tables = if is_mariadb { MARIADB_ACCOUNT_TABLES } else { MYSQL_ACCOUNT_TABLES };
         add("Accounts: not merged", Some(&[&["--no-create-info", "mysql"], tables].concat()))?;

@@ -12,13 +12,18 @@ pub struct Summary {
     pub differences: Vec<String>,
     /// One line for each table that is not merged.
     pub exclusions: Vec<String>,
+    /// One line for each table that could not be read to its end.
+    pub damage: Vec<String>,
 }
 
 impl Summary {
     pub(crate) fn new(merge: &Merge<'_>, schema: &Schema, counts: &[Counts]) -> Self {
-        let mut differences = Vec::new();
+        let (mut differences, mut damage) = (Vec::new(), Vec::new());
         for (table, counts) in schema.tables.iter().zip(counts) {
-            let Counts { inserts, conflicts, only_in_cluster } = *counts;
+            let Counts { inserts, conflicts, only_in_cluster, is_damaged } = *counts;
+            if is_damaged {
+                damage.push(format!("{}: not merged completely, because a server reports damage", table.label));
+            }
             if inserts + conflicts + only_in_cluster == 0 {
                 continue;
             }
@@ -33,13 +38,13 @@ impl Summary {
             differences.push(line);
         }
         if differences.is_empty() {
-            differences.push(format!("No row differs in the compared tables ({}).", schema.order.len()));
+            differences.push(format!("No row differs in the compared tables ({}).", schema.order.len() - damage.len()));
         }
 
         let exclusions = schema.excluded.iter().map(|table| {
             format!("{}: not merged, because {}", sanitize(&format!("{}.{}", table.schema, table.name)), table.reason)
         });
-        Self { differences, exclusions: exclusions.collect() }
+        Self { differences, exclusions: exclusions.collect(), damage }
     }
 }
 

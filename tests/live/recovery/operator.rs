@@ -485,6 +485,9 @@ impl<'a> Operator<'a> {
             json = json.replace("<position>", position).replace("<node>", node);
             nodes.push(NodeId::new(node));
         }
+        if step.text.contains("unless it is the one that you have bootstrapped") {
+            nodes.retain(|node| self.highest.as_ref().is_none_or(|(_, highest, _)| node.name() != highest));
+        }
         Step { nodes, ..serde_json::from_str(&json).expect("a step") }
     }
 
