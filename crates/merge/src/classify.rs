@@ -144,7 +144,7 @@ impl<'a> Classifier<'a> {
         for &index in &schema.order {
             self.current = index;
             let table = &schema.tables[index].table;
-            // A failed batch could otherwise have the rows of another table, which would then be missing without notice.
+            // While rows of other tables wait for a parent, giving up this table could drop them without notice.
             let is_independent = self.waiting.is_empty();
             match (RangeScan { servers: &servers, table, leaf_rows: LEAF_ROWS, max_rows: 2 * LEAF_ROWS }).run(self) {
                 Err(RowError::Failed(reason)) if is_independent && reports_damage(&reason) => {

@@ -87,6 +87,19 @@ fn short_command_looks_for_starts_since_the_last_shutdown_of_the_server() {
 }
 
 #[test]
+fn unlogged_run_is_noticed_after_an_abort_too() {
+    let sandbox = unpack(&repo_root().join(incident("run-with-another-error-log")));
+    let journal = sandbox.path("case/db3.node/journal.log");
+    let text = fs::read_to_string(&journal).expect("a log");
+    fs::write(&journal, text.replace("[Note] /usr/sbin/mariadbd: Shutdown complete", "[ERROR] Aborting"))
+        .expect("written");
+
+    let steps = document_in(&sandbox.path(""), &["case".to_owned()]).plan.expect("a plan").steps;
+    let mut before_start = steps.iter().take_while(|step| step.action != Action::Start);
+    assert!(before_start.any(|step| step.question == Some(Question::JoinsByIst)));
+}
+
+#[test]
 fn nodes_without_a_log_beside_a_forced_primary_get_no_manual_bootstrap() {
     let archive = incident("forced-primary-beside-erased-journals");
     let runbook = Sandbox::new().run_at_root(&["runbook", &archive]).text();

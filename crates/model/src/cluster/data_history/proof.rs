@@ -247,9 +247,9 @@ fn servers(log: &Log) -> impl DoubleEndedIterator<Item = &ServerProcess> {
     log.processes.iter().filter(|process| process.ending != ProcessEnding::Recovery)
 }
 
-/// Returns the line by which a process had certainly ended, unless that is only the start of the next one.
+/// Returns the line that shows the end of a process, or `None` if only the start of the next one shows it.
 fn proven_end(process: &ServerProcess) -> Option<LinePosition> {
-    if process.ending == ProcessEnding::Shutdown {
+    if matches!(process.ending, ProcessEnding::Shutdown | ProcessEnding::Abort | ProcessEnding::Crash) {
         return process.ended;
     }
     let absence = process.absence.as_ref().filter(|absence| absence.sign != AbsenceSign::Start)?;
