@@ -295,7 +295,11 @@ clear_spare() { rm -rf $lab/db*/root/srv/spare/*; }
 
 rejoin() { on "$1" 'systemctl start mariadb'; retry 120 is_whole "$1"; }
 kill_server() { on "$1" 'systemctl kill --signal=KILL mariadb; systemctl stop mariadb'; }
-user_tables() { sql db1 "SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.columns WHERE table_schema IN ('shop', 'archive') AND column_name = 'version'"; }
+# Prints the tables that have the columns of shop.orders. Earlier scenarios on the same cluster can leave other tables.
+user_tables() {
+    sql db1 "SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.columns WHERE table_schema IN ('shop', 'archive')
+        GROUP BY table_schema, table_name HAVING GROUP_CONCAT(column_name ORDER BY ordinal_position) = 'id,version'"
+}
 
 # set_path HOST OPTION DIRECTORY [VALUE]: creates a directory, and adds an option that names it or has this value.
 set_path() {
