@@ -12,6 +12,7 @@ use galera_rca_rules::directory::read_rule;
 use galera_rca_rules::fragments::Fragments;
 use galera_rca_rules::frequency::NgramFrequencies;
 use galera_rca_rules::lint::{self, LintDiagnostic};
+use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
 use galera_rca_rules::read::LoadedRule;
 use galera_rca_rules::schema::{Rule, Severity};
 use galera_rca_scan::scanner::Scanner;
@@ -167,6 +168,18 @@ fn builtin_rules() -> Vec<LoadedRule> {
 fn builtin_rules_pass_the_linter() {
     let diagnostics = rule_tests::lint(builtin_rules(), None).expect("a lint");
     assert!(diagnostics.is_empty(), "{}", format_diagnostics(&diagnostics));
+}
+
+/// A list of symptoms or rules has no values, and the name of a capture could be mistaken for one.
+#[test]
+fn each_value_in_a_builtin_title_has_a_fallback() {
+    for LoadedRule { rule, .. } in builtin_rules() {
+        for segment in parse_template(&rule.title) {
+            if let TemplateSegment::Placeholder { name, fallback: None, .. } = segment {
+                assert!(["node", "observers", "peer"].contains(&name), "{}: {{{name}}} has no fallback", rule.id);
+            }
+        }
+    }
 }
 
 #[test]
